@@ -44,6 +44,7 @@ bench: ## what a client sees of each fault, medians of five, and what the agents
 	tests/setup bench
 	$(MAKE) --no-print-directory stage
 	cargo test --quiet --test cluster -- --repeat 5 server-killed power-off switchover server-frozen
+	LAB_FLAVOUR=sid cargo test --quiet --test cluster -- --repeat 9 switchover-one-way
 	cargo test --quiet --release --test comparison -- --nocapture
 	cargo test --quiet --release --test server --test replication --test netns --test fence cost -- --ignored --nocapture --test-threads 1
 	tests/rebuild-speed

@@ -25,10 +25,15 @@ pub(super) enum ByHand {
     Standby,
     Unstandby,
     Refresh,
+    /// One that needs a restart, typed on the primary: Pacemaker restarts all replicas at once, and leaves that as it is.
+    ChangeParameter,
+    /// That of the replicas, on this server. Their connections end, too.
+    LockAccount,
+    UnlockAccount,
 }
 
 /// The words for them in a scenario.
-pub(super) const BY_HAND: [(&str, ByHand); 12] = [
+pub(super) const BY_HAND: [(&str, ByHand); 15] = [
     ("stop-replication", ByHand::StopReplication),
     ("start-replication", ByHand::StartReplication),
     ("restart-replication", ByHand::RestartReplication),
@@ -41,6 +46,9 @@ pub(super) const BY_HAND: [(&str, ByHand); 12] = [
     ("standby", ByHand::Standby),
     ("unstandby", ByHand::Unstandby),
     ("refresh", ByHand::Refresh),
+    ("change-parameter", ByHand::ChangeParameter),
+    ("lock-account", ByHand::LockAccount),
+    ("unlock-account", ByHand::UnlockAccount),
 ];
 
 impl ByHand {
@@ -60,7 +68,7 @@ impl ByHand {
 
     /// Whether it undoes something: that may happen at any time.
     pub(super) fn heals(self) -> bool {
-        matches!(self, ByHand::Manage | ByHand::Unstandby)
+        matches!(self, ByHand::Manage | ByHand::Unstandby | ByHand::UnlockAccount)
     }
 }
 
@@ -86,6 +94,11 @@ impl World {
             ByHand::Standby => !standby && role != Role::Stopped,
             ByHand::Unstandby => standby,
             ByHand::Refresh => role != Role::Stopped,
+            ByHand::ChangeParameter => role == Role::Promoted,
+            ByHand::LockAccount | ByHand::UnlockAccount => {
+                let is_locked = self.machines[node].account_locked;
+                server.process == Process::Running && is_locked == (what == ByHand::UnlockAccount)
+            }
         }
     }
 
@@ -131,10 +144,22 @@ impl World {
             }
             ByHand::Refresh => {
                 let instance = &mut self.machine(node).instance;
-                (instance.failed, instance.away) = (false, false);
+                (instance.must_restart, instance.away) = (false, false);
                 self.find_role(node);
                 self.abort();
             }
+            ByHand::ChangeParameter => {
+                for other in self.nodes() {
+                    let instance = &mut self.machine(other).instance;
+                    instance.must_restart |= instance.role == Role::Unpromoted;
+                }
+                self.abort();
+            }
+            ByHand::LockAccount => {
+                self.machine(node).account_locked = true;
+                self.replicas(node).into_iter().for_each(|replica| self.lose(replica));
+            }
+            ByHand::UnlockAccount => self.machine(node).account_locked = false,
         }
     }
 }

@@ -26,6 +26,9 @@ impl ClusterState for FakeNode {
             if !world.reaches(node, other) {
                 return Err(Fault::Down);
             }
+            if world.machines[other].account_locked {
+                return Err(Fault::Failed);
+            }
             observe(world, other).map(Box::new)
         })?;
         Ok(*server)

@@ -167,7 +167,8 @@ impl World {
         let server = &self.machines[node].server;
         let link = server.link.as_ref().filter(|_| server.process == Process::Running);
         link.is_some_and(|link| {
-            let up = self.machines[link.source].server.process == Process::Running;
+            let source = &self.machines[link.source];
+            let up = source.server.process == Process::Running && !source.account_locked;
             link.receiver == Receiver::Connecting && up && self.reaches(node, link.source)
         })
     }

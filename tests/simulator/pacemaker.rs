@@ -34,7 +34,7 @@ pub(super) enum Role {
 pub(super) struct Instance {
     pub(super) member: Member,
     pub(super) role: Role,
-    pub(super) failed: bool,
+    pub(super) must_restart: bool,
     /// Its promotion, or its monitor as primary, failed: on-fail=demote.
     pub(super) must_demote: bool,
     /// Its start failed: it stays away.
@@ -118,12 +118,12 @@ impl World {
         let fence = all(&|node| instance(node).member == Member::Lost);
         let unwanted = |node: usize| instance(node).away || instance(node).standby;
         let stop = all(&|node| {
-            let must = !online(node) || instance(node).failed || unwanted(node);
+            let must = !online(node) || instance(node).must_restart || unwanted(node);
             active(node) && must && (managed(node) || !online(node))
         });
         let start = all(&|node| {
             let may = online(node) && !unwanted(node) && managed(node);
-            may && (!active(node) || instance(node).failed)
+            may && (!active(node) || instance(node).must_restart)
         });
         let stays = |node: usize| {
             let well = !stop.contains(&node) && !instance(node).must_demote;
@@ -265,7 +265,7 @@ impl World {
             (Operation::Promote, true) => instance.role = Role::Promoted,
             (Operation::Stop, true) => {
                 instance.role = Role::Stopped;
-                (instance.failed, instance.must_demote) = (false, false);
+                (instance.must_restart, instance.must_demote) = (false, false);
             }
             // Whatever it left running ends with the node's power.
             (Operation::Stop, false) => instance.member = Member::Lost,
@@ -276,7 +276,7 @@ impl World {
             }
             (Operation::Monitor, false) if instance.role == Role::Promoted => instance.must_demote = true,
             (operation, false) => {
-                instance.failed = true;
+                instance.must_restart = true;
                 if operation == Operation::Start {
                     instance.role = Role::Unpromoted;
                     instance.away = true;

@@ -50,6 +50,8 @@ pub(super) struct Machine {
     pub(super) has_met: bool,
     pub(super) isolation: Isolation,
     pub(super) server: Fake,
+    /// No other node can log in to its server.
+    pub(super) account_locked: bool,
     /// The file that survives everything.
     pub(super) record: Rc<Record>,
     /// This node's copy of the cluster's configuration.
@@ -107,6 +109,7 @@ impl World {
                 has_met: false,
                 isolation: Isolation::None,
                 server: Fake::new(node),
+                account_locked: false,
                 record: Rc::default(),
                 configuration: Rc::default(),
                 attributes: Attributes::default(),

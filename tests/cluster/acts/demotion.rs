@@ -31,6 +31,13 @@ pub(super) const ACTS: &[Act] = &[
             FORGET_MOVE,
         ],
     },
+    // The way back above is longer with MySQL: for two seconds after its replicas have left, a server hears no acknowledgement.
+    Act {
+        name: "switchover-one-way",
+        story: "a planned switchover in a cluster that has been calm",
+        bound: 5,
+        script: &[Write(3), Move(Replica), Expect(PrimaryOn(Replica)), FORGET_MOVE],
+    },
     Act {
         name: "switchover-to-lagging-replica",
         story: "a switchover to a replica that has not executed all that it received",
