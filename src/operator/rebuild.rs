@@ -1,6 +1,6 @@
 //! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::pause::{pause_now, resume};
 use super::screen::{self, Bar, confirm};
@@ -9,6 +9,9 @@ use super::{Answer, Health, remote};
 use crate::error::{Error, Result, seconds};
 use crate::mysql::copy;
 use crate::mysql::overview::{Cure, Member, Overview, Position};
+
+/// How long the rest of a pause may keep Pacemaker busy.
+const IDLE: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, clap::Args, serde::Serialize, serde::Deserialize)]
 pub(super) struct Options {
@@ -221,6 +224,8 @@ fn fetch(site: &Site, node: &str, from: &str, keeps: bool) -> Result<()> {
     let mut bar = Bar::new(&format!("{from} -> {node}"));
     // A probe: the agent of that node looks for what is asked of it.
     let call = || {
+        // In the middle of a notification there, Pacemaker forgets that action, and sleeps for a second.
+        site.await_idle(IDLE);
         site.change(
             "crm_resource",
             &["--refresh", "--resource", &site.resource.id, "--node", from],

@@ -219,6 +219,18 @@ impl Site {
             .map(drop)
     }
 
+    /// Waits until Pacemaker has nothing to do, or for `limit`. `crm_resource --wait` looks every two seconds only.
+    pub(crate) fn await_idle(&self, limit: Duration) {
+        let deadline = Deadline::after(limit);
+        let ask = |arguments: &[&str]| self.tools.command("crmadmin", arguments).output(deadline);
+        let Ok(in_charge) = ask(&["--quiet", "--dc_lookup"]) else {
+            return;
+        };
+        while ask(&["--status", in_charge.trim()]).is_ok_and(|state| !state.contains("S_IDLE")) && !deadline.expired() {
+            deadline.pause(Duration::from_millis(20));
+        }
+    }
+
     /// The nodes that may run the database: all but those that a constraint keeps it away from. A single server has one place.
     pub(crate) fn nodes(&self) -> Vec<String> {
         if !self.resource.is_promotable()

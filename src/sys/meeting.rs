@@ -1,7 +1,7 @@
 //! Two nodes meet over TLS, and nothing has to be set up for it: one listens with a certificate that it has just made, and the other
 //! one is told the fingerprint. Who has connected, the caller finds out.
 
-use std::io::BufReader;
+use std::io::{BufReader, Read, Write};
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +12,7 @@ use rustls::{ClientConnection, ServerConfig, ServerConnection, StreamOwned};
 
 use super::deadline::Deadline;
 use super::resolve;
+use super::stream::CHUNK;
 use super::tls::{self, Fingerprint, Trust};
 use crate::error::{Error, Result};
 
@@ -21,8 +22,27 @@ pub(crate) const PORT: u16 = 4444;
 const GREETING: Duration = Duration::from_secs(15);
 const CONNECT: Duration = Duration::from_secs(15);
 
-pub(crate) type Accepted = BufReader<StreamOwned<ServerConnection, TcpStream>>;
+pub(crate) type Accepted = BufReader<StreamOwned<ServerConnection, ReadAhead>>;
 pub(crate) type Connected = StreamOwned<ClientConnection, TcpStream>;
+
+/// rustls reads 4 KiB at a time: a quarter of a million system calls for each gigabyte.
+pub(crate) struct ReadAhead(BufReader<TcpStream>);
+
+impl Read for ReadAhead {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        self.0.read(buffer)
+    }
+}
+
+impl Write for ReadAhead {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        self.0.get_mut().write(bytes)
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        self.0.get_mut().flush()
+    }
+}
 
 pub(crate) struct Listener {
     socket: TcpListener,
@@ -57,9 +77,10 @@ impl Listener {
             let (tcp, _) = self.socket.accept().ok()?;
             limit(&tcp, GREETING).ok()?;
             let connection = ServerConnection::new(Arc::clone(&self.server)).ok()?;
-            let mut stream = BufReader::with_capacity(1 << 18, StreamOwned::new(connection, tcp));
+            let tcp = ReadAhead(BufReader::with_capacity(CHUNK, tcp));
+            let mut stream = BufReader::new(StreamOwned::new(connection, tcp));
             let greeting = greet(&mut stream)?;
-            limit(&stream.get_ref().sock, silence).ok()?;
+            limit(stream.get_ref().sock.0.get_ref(), silence).ok()?;
             Some((stream, greeting))
         };
         let mut waiting = std::iter::from_fn(|| deadline.ready(&self.socket, PollFlags::POLLIN).ok());
@@ -84,7 +105,9 @@ pub(crate) fn connect(host: &str, fingerprint: Fingerprint, silence: Duration) -
     };
     let failed = |error: String| Error::State(format!("TLS with {host}: {error}"));
     let name = rustls::pki_types::ServerName::try_from("baton").map_err(|error| failed(error.to_string()))?;
-    let client = ClientConnection::new(trust.config()?, name).map_err(|error| failed(error.to_string()))?;
+    let mut client = ClientConnection::new(trust.config()?, name).map_err(|error| failed(error.to_string()))?;
+    // Else the last bytes of each chunk would be sent by themselves.
+    client.set_buffer_limit(None);
     Ok(StreamOwned::new(client, tcp))
 }
 

@@ -1,6 +1,6 @@
 //! Programs that copy more than fits into memory: their output goes on somewhere, or their input comes from somewhere.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::process::{Child, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
@@ -11,8 +11,11 @@ use super::command::Command;
 use super::deadline::Deadline;
 use crate::error::{Error, Result};
 
-/// What is read at a time.
-const CHUNK: usize = 1 << 18;
+/// What a pipe holds.
+pub(super) const CHUNK: usize = 1 << 16;
+/// How many of them may be on their way. `mariadb-backup` and `mbstream` turn to the disk for every 10 MB: with less than that
+/// between them, the disks and the network would take turns.
+const CHUNKS: usize = 256;
 /// The last words of a program, which say why it failed.
 const WORDS: usize = 2000;
 const STEP: Duration = Duration::from_millis(20);
@@ -22,21 +25,18 @@ impl Command {
     ///
     /// # Errors
     /// When the program fails, or its output cannot be written.
-    pub(crate) fn pipe_to(&self, to: &mut impl Write, deadline: Deadline, silence: Duration) -> Result<()> {
+    pub(crate) fn pipe_to(&self, to: impl Write + Send, deadline: Deadline, silence: Duration) -> Result<()> {
         let mut running = self.start()?;
         let Some(mut stdout) = running.child.stdout.take() else {
             return Err(self.failed("has no output".to_owned()));
         };
-        let mut chunk = vec![0; CHUNK];
-        let mut copy = || loop {
+        let (read, written) = relay(to, |chunk| {
             deadline.within(silence).ready(&stdout, PollFlags::POLLIN)?;
-            match stdout.read(&mut chunk)? {
-                0 => return Ok(()),
-                length => to.write_all(chunk.get(..length).unwrap_or_default())?,
-            }
-        };
-        let copied: std::io::Result<()> = copy();
-        copied.map_err(|error| self.failed(format!("was interrupted: {error}")))?;
+            stdout.read(chunk)
+        });
+        written
+            .and(read)
+            .map_err(|error| self.failed(format!("was interrupted: {error}")))?;
         running.finish(self, deadline)
     }
 
@@ -46,20 +46,12 @@ impl Command {
     /// When the program fails, or its input cannot be read to the end.
     pub(crate) fn feed(&self, from: &mut impl Read, deadline: Deadline) -> Result<()> {
         let mut running = Running::new(self.spawn(Stdio::piped())?);
-        let mut chunk = vec![0; CHUNK];
-        let copied = match running.child.stdin.take() {
-            None => Ok(()),
-            Some(mut stdin) => loop {
-                match from.read(&mut chunk) {
-                    Ok(0) => break Ok(()),
-                    Ok(length) if stdin.write_all(chunk.get(..length).unwrap_or_default()).is_ok() => {}
-                    // The program has ended, and says why.
-                    Ok(_) => break Ok(()),
-                    Err(error) => break Err(error),
-                }
-            },
+        let Some(stdin) = running.child.stdin.take() else {
+            return Err(self.failed("has no input".to_owned()));
         };
-        copied.map_err(|error| self.failed(format!("got half of its input: {error}")))?;
+        // A program that takes no more has ended, and says why.
+        let (read, _) = relay(stdin, |chunk| fill(from, chunk));
+        read.map_err(|error| self.failed(format!("got half of its input: {error}")))?;
         running.finish(self, deadline)
     }
 
@@ -70,6 +62,44 @@ impl Command {
     pub(crate) fn start(&self) -> Result<Running> {
         Ok(Running::new(self.spawn(Stdio::null())?))
     }
+}
+
+/// Writes all that `read` gives, in a thread of its own. Returns how reading ended, and how writing did.
+fn relay(
+    mut to: impl Write + Send,
+    mut read: impl FnMut(&mut [u8]) -> io::Result<usize>,
+) -> (io::Result<()>, io::Result<()>) {
+    let (full, to_write) = mpsc::sync_channel::<Vec<u8>>(CHUNKS);
+    let (spare, spares) = mpsc::channel();
+    let mut written = Ok(());
+    let write = move |chunk: Vec<u8>| to.write_all(&chunk).map(|()| drop(spare.send(chunk)));
+    let read = std::thread::scope(|scope| {
+        scope.spawn(|| written = to_write.into_iter().try_for_each(write));
+        // The writer ends when this is dropped.
+        let full = full;
+        loop {
+            let mut chunk: Vec<u8> = spares.try_recv().unwrap_or_default();
+            chunk.resize(CHUNK, 0);
+            let length = read(&mut chunk)?;
+            chunk.truncate(length);
+            if length == 0 || full.send(chunk).is_err() {
+                return Ok(());
+            }
+        }
+    });
+    (read, written)
+}
+
+/// Reads until the chunk is full, or there is no more: TLS gives 16 KiB at a time.
+fn fill(from: &mut impl Read, chunk: &mut [u8]) -> io::Result<usize> {
+    let mut length = 0;
+    while let Some(rest @ [_, ..]) = chunk.get_mut(length..) {
+        match from.read(rest)? {
+            0 => break,
+            more => length += more,
+        }
+    }
+    Ok(length)
 }
 
 /// A program that runs. It is killed when this is dropped.
@@ -146,6 +176,13 @@ mod tests {
         assert_eq!(copied.len(), 3_000_000);
         let check = Command::new("sh").args(["-c", "test $(wc -c) = 3000000"]);
         check.feed(&mut copied.as_slice(), soon()).unwrap();
+    }
+
+    #[test]
+    fn an_endless_copy_ends_when_nobody_takes_it() {
+        let endless = Command::new("yes").pipe_to(&mut [0; 9][..], soon(), Duration::from_secs(5));
+        assert!(endless.unwrap_err().to_string().contains("was interrupted"));
+        assert!(Command::new("false").feed(&mut io::repeat(0), soon()).is_err());
     }
 
     #[test]
