@@ -86,6 +86,7 @@ test-more: packages ## what `make test` leaves out: more acts and tests with MyS
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --test cluster -- pair-rebuild-of-2-gb || exit; done
 	tests/packages $(FROM)
 	cargo test --test bare -- --ignored --nocapture --test-threads 1
+	tests/machines
 
 clean:
 	cargo clean

@@ -14,6 +14,8 @@ mod existing;
 #[path = "bare/hindered.rs"]
 mod hindered;
 mod support;
+#[path = "bare/typed.rs"]
+mod typed;
 
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};

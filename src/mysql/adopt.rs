@@ -1,20 +1,25 @@
 //! A server that no cluster looks after yet: what `baton setup` asks of it, and prepares in it.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::os::unix::fs::{PermissionsExt, lchown};
 use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::config::{self, Config};
+use super::connection::Row;
 use super::copy::{files, give};
-pub(crate) use super::dialect::{Family, Product};
+pub(crate) use super::dialect::{CERTIFICATE, Family, Product};
 use super::host::store;
 use super::server::{connect, daemon, tables};
 use super::state::{Link, Liveness, Thread};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
-use crate::sys::files::free_space;
+use crate::sys::files::{free_space, replace};
+use crate::sys::tls;
 
 const ASK: Duration = Duration::from_secs(5);
 /// What a server has without anybody having made it. Some packages make an empty `test`.
@@ -24,9 +29,11 @@ const TEST: &str = "test";
 const OWN_ACCOUNTS: [&str; 2] = ["mysql.", "mariadb."];
 /// Not every server knows each of them.
 const VARIABLES: &str =
-    "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('port', 'event_scheduler', 'bind_address', 'wsrep_on')";
-/// The values of `bind_address` that mean all addresses.
-const EVERYWHERE: [&str; 4] = ["", "*", "0.0.0.0", "::"];
+    "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('port', 'event_scheduler', 'bind_address', 'wsrep_on', 'have_ssl')";
+/// A host without its port, and the accounts that are logged in from there.
+const SESSIONS: &str = "SELECT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS place, GROUP_CONCAT(DISTINCT USER) AS accounts \
+    FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() AND HOST <> '' \
+    AND USER NOT IN ('system user', 'event_scheduler', 'unauthenticated user') GROUP BY place";
 const REPLICAS: &str =
     "SELECT DISTINCT HOST AS host FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
 
@@ -57,10 +64,13 @@ pub(crate) struct Installed {
 /// What people rely on, besides the data.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Habits {
-    pub(crate) port: u64,
+    pub(crate) port: u16,
     pub(crate) runs_events: bool,
-    /// It answers on every network.
-    pub(crate) is_open: bool,
+    /// The addresses at which it answers, besides this machine's loopback; none: all, for all that is known.
+    pub(crate) bound: Option<Vec<IpAddr>>,
+    pub(crate) lacks_tls: bool,
+    /// The hosts that are connected, each with its accounts.
+    pub(crate) sessions: BTreeMap<String, String>,
     /// Galera starts it, and replicates.
     pub(crate) in_galera: bool,
     /// The hosts that replicate from it.
@@ -71,10 +81,21 @@ pub(crate) struct Habits {
 
 impl Installed {
     /// The parameters with which a cluster has it go on as before.
-    pub(crate) fn parameters(&self) -> String {
+    pub(crate) fn parameters(&self, encrypts: bool) -> String {
         let runs_events = self.habits.as_ref().is_some_and(|habits| habits.runs_events);
         let events = if runs_events { " event_scheduler=true" } else { "" };
-        format!("{}{events}", self.product.encryption())
+        // Each server has a certificate of its own making, which nothing could verify.
+        let tls = if encrypts {
+            "replication_ssl=true replication_ssl_verify=false"
+        } else {
+            ""
+        };
+        format!("{tls}{events}")
+    }
+
+    /// A server that makes itself a certificate lacks TLS only because somebody wants that.
+    pub(crate) fn can_encrypt(&self) -> bool {
+        self.product.certificate_settings().is_some() || !self.habits.as_ref().is_some_and(|habits| habits.lacks_tls)
     }
 }
 
@@ -138,6 +159,23 @@ pub(crate) fn await_data(resource: &Resource, own_name: &str) -> Result<()> {
     files::run(&config::of(resource, own_name, ASK)?.1, files::AWAIT)
 }
 
+/// Makes [`CERTIFICATE`], unless it is there. Root owns it, and the server may read it.
+///
+/// # Errors
+/// When it cannot be written.
+pub(crate) fn make_certificate(resource: &Resource, own_name: &str) -> Result<()> {
+    let (path, account) = (
+        Path::new(CERTIFICATE),
+        daemon::account(&config::of(resource, own_name, ASK)?.1)?,
+    );
+    if !path.exists() {
+        replace(path, tls::self_signed(own_name)?.as_bytes())?;
+    }
+    lchown(path, None, Some(account.gid))
+        .and_then(|()| std::fs::set_permissions(path, PermissionsExt::from_mode(0o640)))
+        .map_err(|error| Error::file("cannot let the server read", path, error))
+}
+
 /// Forgets what this node knows of the cluster that it leaves.
 ///
 /// # Errors
@@ -181,16 +219,24 @@ fn habits(config: &Config) -> Result<Habits> {
             && !OWN_ACCOUNTS.iter().any(|own| name.starts_with(own))
     };
     let local = local.iter().filter_map(|row| row.get(&["name"]).filter(is_persons));
+    let sessions = connection.rows(SESSIONS)?;
+    let session = |row: &Row| Some((row.get(&["place"])?.to_owned(), row.get(&["accounts"])?.to_owned()));
     Ok(Habits {
         port: variable("port").parse().unwrap_or_default(),
         runs_events: variable("event_scheduler") == "ON",
-        is_open: variable("bind_address")
-            .split(',')
-            .any(|address| EVERYWHERE.contains(&address)),
+        bound: bound(variable("bind_address")),
+        lacks_tls: variable("have_ssl") == "DISABLED",
+        sessions: sessions.iter().filter_map(session).collect(),
         in_galera: variable("wsrep_on") == "ON",
         replicas: replicas.map(|(host, _)| host.to_owned()).collect(),
         local_accounts: local.map(str::to_owned).collect(),
     })
+}
+
+fn bound(bind_address: &str) -> Option<Vec<IpAddr>> {
+    let names = bind_address.split(',').filter(|name| *name != "localhost");
+    let addresses = names.map(|name| name.parse().ok().filter(|ip: &IpAddr| !ip.is_unspecified()));
+    addresses.filter(|ip| !ip.is_some_and(|ip| ip.is_loopback())).collect()
 }
 
 fn link(config: &Config) -> Result<Option<Link>> {
@@ -224,6 +270,16 @@ fn is_table(file: &std::io::Result<std::fs::DirEntry>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_server_is_open_unless_it_is_certain_that_it_is_not() {
+        assert_eq!(
+            ["", "*", "::", "127.0.0.1,0.0.0.0", "web1"].map(bound),
+            [const { None }; 5]
+        );
+        assert_eq!(bound("localhost"), Some(Vec::new()));
+        assert_eq!(bound("::1,192.0.2.11"), Some(vec![[192, 0, 2, 11].into()]));
+    }
 
     #[test]
     fn what_every_server_has_is_no_data() {

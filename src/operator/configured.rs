@@ -29,24 +29,24 @@ impl Place {
     }
 }
 
-/// Where an address is configured in these files, and in the files of these directories.
-pub(super) fn find(address: IpAddr, places: &[&str]) -> Option<Place> {
+/// Where an address is first named in each of these files, and of the files of these directories.
+pub(super) fn find(address: IpAddr, places: &[&str]) -> impl Iterator<Item = Place> {
     let inside = |path: &Path| {
         let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
         entries.map(|entry| entry.path())
     };
     let all = places.iter().map(Path::new);
-    let mut files = all
-        .flat_map(|path| std::iter::once(path.to_owned()).chain(inside(path)))
+    let files = all
+        .flat_map(move |path| std::iter::once(path.to_owned()).chain(inside(path)))
         .filter(|path| path.is_file());
-    files.find_map(|path| {
+    files.filter_map(move |path| {
         let text = std::fs::read(&path).ok()?;
         let line = line(address, &String::from_utf8_lossy(&text))?;
         Some(Place { path, line })
     })
 }
 
-fn line(address: IpAddr, text: &str) -> Option<usize> {
+pub(super) fn line(address: IpAddr, text: &str) -> Option<usize> {
     let is_part = |c: char| c.is_ascii_hexdigit() || c == '.' || c == ':';
     let names = |line: &str| {
         let mut words = line.split(|c| !is_part(c)).map(str::parse);

@@ -98,7 +98,7 @@ pub(super) fn interactive(node: &str, arguments: &[&str]) -> Result<Health> {
         Some(0) => Ok(Health::Fine),
         Some(1) => Ok(Health::Degraded),
         Some(2) => Ok(Health::Critical),
-        Some(NO_CONNECTION) | None => Err(failed(node, "see above", &typed)),
+        Some(NO_CONNECTION) | None => Err(failed(node, "it was refused, or broke off", &typed)),
         Some(_) => Ok(Health::Unknown),
     }
 }

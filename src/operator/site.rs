@@ -219,6 +219,13 @@ impl Site {
             .map(drop)
     }
 
+    /// Whether nodes that are lost switch themselves off. The first name is that since Pacemaker 3.0.3.
+    pub(crate) fn has_watchdogs(&self) -> bool {
+        let option = |name: &str| self.configuration.option(name);
+        let timeout = option("fencing-watchdog-timeout").or(option("stonith-watchdog-timeout"));
+        timeout.is_some_and(|timeout| !timeout.starts_with('0'))
+    }
+
     /// Waits until Pacemaker has nothing to do, or for `limit`. `crm_resource --wait` looks every two seconds only.
     pub(crate) fn await_idle(&self, limit: Duration) {
         let deadline = Deadline::after(limit);

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
@@ -139,6 +140,23 @@ pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
     // throws away what is still to be sent.
     config.send_tls13_tickets = 0;
     Ok((Arc::new(config), fingerprint))
+}
+
+/// A new certificate for this name and its key, as PEM.
+///
+/// # Errors
+/// When there are no random numbers.
+pub(crate) fn self_signed(name: &str) -> Result<String> {
+    let made = rcgen::generate_simple_self_signed([name.to_owned()]);
+    let made = made.map_err(|error| Error::State(format!("cannot make a certificate: {error}")))?;
+    let block = |label: &str, bytes: &[u8]| {
+        let lines: String = bytes
+            .chunks(48)
+            .map(|line| BASE64_STANDARD.encode(line) + "\n")
+            .collect();
+        format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
+    };
+    Ok(block("CERTIFICATE", made.cert.der()) + &block("PRIVATE KEY", &made.signing_key.serialize_der()))
 }
 
 /// The file with the certificates of the system's authorities.

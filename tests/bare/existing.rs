@@ -92,3 +92,35 @@ fn a_cluster_with_the_agent_of_heartbeat_is_adopted() {
     nodes.type_there("mariadb --execute 'SELECT @@max_connections' | grep 222");
     a_failover_loses_nothing(&nodes, "mariadb");
 }
+
+/// That server makes itself no certificate. The address is an alias, and the server listens at it alone.
+#[test]
+#[ignore = "another image"]
+fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
+    let nodes = Nodes::start(2, "bookworm");
+    nodes.type_there(&format!(
+        "ip address add {ADDRESS}/24 dev eth0 label eth0:1; mkdir -p /etc/network
+        printf 'auto eth0:1\niface eth0:1 inet static\n address {ADDRESS}/24\n' >/etc/network/interfaces
+        sed -i 's/^bind-address.*/bind-address = {ADDRESS}/' /etc/mysql/mariadb.conf.d/50-server.cnf"
+    ));
+    nodes.start_client();
+    for node in ["n1", "n2"] {
+        nodes
+            .sh(
+                node,
+                "rm /etc/mysql/mariadb.conf.d/60-lab.cnf; systemctl restart mariadb",
+            )
+            .expect(0);
+    }
+    nodes.type_there(&format!("echo {ADDRESS} >/tmp/host"));
+    let told = words(&nodes.type_there(&setup(2)));
+    assert!(told.contains("open to the nodes, 10.97.0.0/24,"), "{told}");
+    nodes.sh("n1", "grep -v '^#' /etc/network/interfaces").expect(1);
+    nodes
+        .sh(
+            "n2",
+            "mariadb --vertical --execute 'SHOW SLAVE STATUS' | grep 'SSL_Allowed: Yes'",
+        )
+        .expect(0);
+    a_failover_loses_nothing(&nodes, "mariadb");
+}

@@ -139,3 +139,38 @@ fn it_is_interrupted_at_each_step_and_repeated() {
     nodes.type_there(&setup(2));
     a_failover_loses_nothing(&nodes, "mariadb");
 }
+
+/// The machine with the data, on which the command runs, too.
+#[test]
+#[ignore = "three minutes"]
+fn the_primary_loses_its_power_at_each_step() {
+    let nodes = Nodes::start(2, "trixie");
+    nodes.type_there("mariadb --execute 'CREATE DATABASE log; CREATE TABLE log.boots (id SERIAL)'");
+    let steps = [
+        ("Packages and settings", "pgrep -x dpkg"),
+        ("find each other", "true"),
+        ("takes the database over", "! systemctl is-active mariadb"),
+        ("takes the database over", "crm_resource --list | grep db-clone"),
+        ("are replaced by a copy", "true"),
+    ];
+    for (words, condition) in steps {
+        begin_until(&nodes, words);
+        nodes.until("n1", condition);
+        lab(&["poweroff", "n1"]);
+        lab(&["poweron", "n1"]);
+        eprintln!("off after: {words}, {condition}");
+        // Where the cluster has the database, it has to see to this machine first.
+        nodes.until(
+            "n1",
+            "{ ! grep -q db-clone /var/lib/pacemaker/cib/cib.xml || baton status | grep 'n1 is primary'; } &&
+            mariadb --execute 'SELECT @@read_only' | grep -xE '0|OFF'",
+        );
+        nodes.type_there("mariadb --execute 'INSERT INTO log.boots VALUES ()'");
+    }
+    nodes.type_there(&setup(2));
+    nodes
+        .sh("n2", "mariadb --execute 'SELECT COUNT(*) FROM log.boots' | grep -x 5")
+        .expect(0);
+    nodes.start_client();
+    a_failover_loses_nothing(&nodes, "mariadb");
+}

@@ -14,7 +14,7 @@ rm -f /dev/log
 
 mapfile -t units < <(find /etc/systemd/system/multi-user.target.wants -name '*.service' -printf '%f\n')
 known=()
-for unit in ssh mariadb mysql keepalived corosync pacemaker baton-handover; do
+for unit in ssh baton-port mariadb mysql keepalived corosync pacemaker baton-handover; do
     [[ " ${units[*]} " != *" $unit.service "* ]] || known+=("$unit")
 done
 systemctl start "${known[@]}"

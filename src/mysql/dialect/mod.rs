@@ -22,6 +22,7 @@ use super::state::Server;
 use crate::error::{Error, Result};
 use mariadb::MariaDb;
 use mysql::MySql;
+pub(crate) use settings::CERTIFICATE;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Version(pub(crate) u32, pub(crate) u32, pub(crate) u32);

@@ -8,6 +8,8 @@ use crate::mysql::connection::{Statement, quote};
 
 /// From here on MariaDB makes itself a certificate.
 const OWN_CERTIFICATE: Version = Version(11, 4, 1);
+/// For older ones, with its key.
+pub(crate) const CERTIFICATE: &str = "/etc/mysql/baton.pem";
 
 const COMMON: &str =
     "log_bin = binlog\nsync_binlog = 1\nsync_relay_log = 1\ninnodb_flush_log_at_trx_commit = 1\nbind_address = *\n";
@@ -45,13 +47,12 @@ impl Product {
         format!("# Written by `baton setup`.\n[{group}]\nserver_id = {server_id}\n{own}{COMMON}")
     }
 
-    /// Parameters of the resource that encrypt replication, where servers make their own certificates. Nothing could verify
-    /// those.
-    pub(crate) fn encryption(self) -> &'static str {
-        match self.family {
-            Family::MariaDb if self.version < OWN_CERTIFICATE => "",
-            Family::MariaDb | Family::MySql => "replication_ssl=true replication_ssl_verify=false",
-        }
+    /// The file that names [`CERTIFICATE`], and its text; none: the server makes itself one. It is read early, so that one of the
+    /// administrator's wins.
+    pub(crate) fn certificate_settings(self) -> Option<(&'static str, String)> {
+        let text = format!("# Written by `baton setup`.\n[mariadbd]\nssl_cert = {CERTIFICATE}\n");
+        let lacks_one = self.family == Family::MariaDb && self.version < OWN_CERTIFICATE;
+        lacks_one.then_some(("/etc/mysql/conf.d/00-baton.cnf", text))
     }
 
     /// Makes the account with which replicas log in, or gives it this password.

@@ -98,9 +98,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
                     primary each";
         return vec![Finding::critical(text).next(format!("crm_attribute --name {name} --delete"))];
     }
-    // Nodes that are lost switch themselves off.
-    let watchdog = option("fencing-watchdog-timeout").or(option("stonith-watchdog-timeout"));
-    if watchdog.is_some_and(|timeout| !timeout.starts_with('0')) {
+    if site.has_watchdogs() {
         return Vec::new();
     }
     let mut resources = site.configuration.resources();

@@ -71,7 +71,7 @@ fn unit(name: &str, wanted: bool, state: &str) -> Option<Finding> {
 }
 
 fn elsewhere(ip: &str) -> Option<Finding> {
-    let place = configured::find(ip.parse().ok()?, AT_BOOT)?;
+    let place = configured::find(ip.parse().ok()?, AT_BOOT).next()?;
     let text = format!(
         "{ip} is also configured in {}, line {}: when this node boots, two nodes have that address. Remove it there",
         place.path.display(),

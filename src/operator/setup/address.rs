@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 
 use super::files::Member;
+use super::interfaces::Edit;
+use super::network::Network;
 use super::plan::{Visit, Wanted};
 use crate::operator::trouble::Trouble;
 
@@ -12,9 +14,8 @@ pub(super) fn is_on(wanted: &Wanted, visit: &Visit) -> bool {
 
 /// The node's own address in the network of the floating one.
 pub(super) fn beside(wanted: &Wanted, visit: &Visit) -> Option<IpAddr> {
-    let (address, prefix) = (wanted.address, wanted.prefix);
-    let is_near = |(own, length): &&(IpAddr, u8)| {
-        *own != address && *length == prefix && network(*own, prefix) == network(address, prefix)
+    let is_near = |&&(address, length): &&(IpAddr, u8)| {
+        address != wanted.address && length == wanted.prefix && Network { address, length }.has(wanted.address)
     };
     visit.seen.networks.iter().find(is_near).map(|(own, _)| *own)
 }
@@ -30,9 +31,14 @@ pub(super) fn near(wanted: &Wanted, visit: &Visit) -> Option<Trouble> {
     is_far.then(|| Trouble::on(&visit.node, text, Some("ip address".to_owned())))
 }
 
+pub(super) fn edits(visit: &Visit) -> impl Iterator<Item = (String, Edit)> {
+    let places = visit.seen.address_in.iter();
+    places.filter_map(|(_, edit)| Some((visit.node.clone(), edit.clone()?)))
+}
+
 /// Two nodes would have the address after a boot.
 pub(super) fn configured(wanted: &Wanted, visit: &Visit) -> Option<Trouble> {
-    let place = visit.seen.address_in.as_ref()?;
+    let (place, _) = visit.seen.address_in.iter().find(|(_, edit)| edit.is_none())?;
     let text = format!(
         "{}, line {}, gives {} to this machine at each boot, also when another one is primary. Delete it there, and only \
          there: it stays in use meanwhile",
@@ -57,26 +63,4 @@ pub(super) fn live(wanted: &Wanted, visits: &[Visit], members: &[Member], source
         .find(|visit| is_on(wanted, visit) && visit.node != source)?;
     let text = format!("it has {address}, and {source} has the data: move the address to {source} first");
     Some(Trouble::on(&place.node, text, None))
-}
-
-fn network(address: IpAddr, prefix: u8) -> u128 {
-    let (bits, width) = match address {
-        IpAddr::V4(ip) => (u128::from(ip.to_bits()), 32),
-        IpAddr::V6(ip) => (ip.to_bits(), 128),
-    };
-    bits.checked_shr(width - u32::from(prefix).min(width))
-        .unwrap_or_default()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn networks_are_compared_by_their_length() {
-        let ip = |last| IpAddr::from([192, 0, 2, last]);
-        assert_eq!(network(ip(11), 24), network(ip(100), 24));
-        assert_ne!(network(ip(11), 28), network(ip(100), 28));
-        assert_eq!(network(IpAddr::from([0; 16]), 0), 0);
-    }
 }

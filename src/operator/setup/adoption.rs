@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::change::Change;
 use super::files::{self, Device, Member};
 use super::node::Node;
 use super::plan::{Plan, Wanted};
@@ -109,6 +110,8 @@ pub(super) fn wanted(site: &Site) -> Result<Wanted> {
         prefix: 0,
         data_from: Some(primary),
         adopts: true,
+        clients: Vec::new(),
+        sbd: false,
     })
 }
 
@@ -142,7 +145,7 @@ pub(super) fn configuration(site: &Site, plan: &Plan, devices: &[Device]) -> Str
     let kept = kept
         .iter()
         .filter_map(|(name, value)| Some(format!(" {name}={:?}", (*value)?)));
-    let more = plan.server.parameters() + &kept.collect::<String>();
+    let more = plan.server.parameters(plan.encrypts) + &kept.collect::<String>();
     let mut lines = files::fencing(files::SHARED, devices);
     lines.extend((!devices.is_empty()).then(|| "property stonith-enabled=true".to_owned()));
     lines.extend(files::database_called(id, top, plan.members.len(), &more));
@@ -190,8 +193,9 @@ pub(super) fn exchange(exchange: &Exchange) -> Result<()> {
         let given_back = give_back(&mut site, exchange);
         return Err(take_over::failure(&error, &site.resource.agent, given_back));
     }
-    prepare::systemctl(&["disable", product.unit()])?;
-    prepare::forbid(&[product.unit().to_owned()])
+    prepare::retire(&[product.unit().to_owned()])
+        .iter()
+        .try_for_each(Change::carry_out)
 }
 
 fn give_back(site: &mut Site, exchange: &Exchange) -> Result<()> {

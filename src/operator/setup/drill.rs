@@ -50,6 +50,13 @@ impl Drill {
         )
     }
 
+    pub(super) fn commands(&self) -> Vec<String> {
+        let fencing = ["baton pause", "stonith_admin --reboot", "baton resume"].into_iter();
+        let away = fencing.filter(|_| self.fences).chain(["baton switchover"]);
+        let away = away.map(|command| format!("{command} {}", self.replica));
+        away.chain([format!("baton switchover {}", self.primary)]).collect()
+    }
+
     pub(super) fn run(&self, yes: bool) -> Result<()> {
         screen::say("");
         screen::say_wrapped("", &format!("A drill: {}", self.describe()));

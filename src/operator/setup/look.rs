@@ -8,7 +8,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::filter::{self, Clients};
+use super::interfaces::{self, Edit};
 use super::packages::{self, Packages};
+use super::sbd::{self, Watchdog};
 use super::{files, node};
 use crate::cluster::configuration::Constraint;
 use crate::error::Result;
@@ -49,8 +52,13 @@ pub(super) struct Seen {
     pub(super) peers: BTreeMap<String, IpAddr>,
     /// Its addresses in the family of the floating one, each with the length of its network.
     pub(super) networks: Vec<(IpAddr, u8)>,
-    /// What gives the floating address to this machine at each boot.
-    pub(super) address_in: Option<Place>,
+    /// What gives the floating address to this machine at each boot, and how that would end.
+    pub(super) address_in: Vec<(Place, Option<Edit>)>,
+    /// Whom an earlier run has let in to the database; none: it has made no filter.
+    pub(super) clients: Option<Vec<Clients>>,
+    /// Who has a connection to it.
+    pub(super) connected: Vec<IpAddr>,
+    pub(super) watchdog: Watchdog,
     /// keepalived moves the floating address, or would do so after a boot.
     pub(super) keepalived: bool,
     pub(super) unix_millis: i64,
@@ -82,12 +90,24 @@ pub(super) fn look(question: &Question) -> Result<Seen> {
     let cluster = site::with_databases(QUICK).filter(|_| !corosync.is_empty());
     let ban = files::ban(&name);
     let is_ban = |constraint: &Constraint| constraint.text("id") == ban;
+    let at_boot = configured::find(question.address, configured::AT_BOOT);
+    let habits = server.iter().flatten().flat_map(|server| &server.habits);
+    let hosts = habits.flat_map(|habits| habits.sessions.keys());
     Ok(Seen {
         packages: packages(),
         peers: nodes.filter_map(find).collect(),
         networks: floating_ip::present(question.address)?,
-        address_in: configured::find(question.address, configured::AT_BOOT),
-        keepalived: configured::find(question.address, configured::BY_KEEPALIVED).is_some() && keepalived_counts(),
+        address_in: at_boot
+            .map(|place| (place.clone(), interfaces::edit(question.address, &place)))
+            .collect(),
+        clients: sys::files::read(Path::new(filter::RULES))?
+            .map(|rules| filter::read(&String::from_utf8_lossy(&rules))),
+        connected: hosts.filter_map(|host| Some(find(host)?.1)).collect(),
+        watchdog: sbd::watchdog(),
+        keepalived: configured::find(question.address, configured::BY_KEEPALIVED)
+            .next()
+            .is_some()
+            && keepalived_counts(),
         unix_millis: i64::try_from(clock::unix_millis()).unwrap_or_default(),
         foreign_cluster: files::foreign_cluster(&String::from_utf8_lossy(&corosync)).map(str::to_owned),
         missing_agents: agents.filter(is_missing).cloned().collect(),
@@ -115,6 +135,8 @@ fn packages() -> Packages {
             "--showformat",
             "${Package} ${db:Status-Status} ${Version}\\n",
             "apt",
+            filter::PACKAGE,
+            sbd::PACKAGE,
         ])
         .args(packages::CLUSTER)
         .args(packages::SERVERS);

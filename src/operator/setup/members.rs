@@ -4,10 +4,11 @@ use std::path::Path;
 
 use nix::sys::signal::{SigSet, Signal};
 
+use super::change::Change;
 use super::files::{self, Member};
 use super::node::Node;
 use super::task::Task;
-use super::{Options, PREPARE, QUICK, cluster, on_all, release, set_up, visit};
+use super::{Options, PREPARE, cluster, on_all, release, sbd, set_up, visit};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::operator::site::Site;
@@ -78,7 +79,7 @@ pub(in crate::operator) fn add(site: &Site, addition: &Addition) -> Result<Healt
             "no address follows the primary: docs/operations.md".to_owned(),
         ));
     };
-    if addition.fence.is_empty() {
+    if addition.fence.is_empty() && !site.has_watchdogs() {
         let text = "No --fence: a device of this cluster must be able to switch it off. `baton doctor` tells.";
         screen::say_wrapped("", text);
     }
@@ -90,6 +91,8 @@ pub(in crate::operator) fn add(site: &Site, addition: &Addition) -> Result<Healt
         without_drill: true,
         fence: addition.fence.clone(),
         without_fencing: false,
+        sbd: false,
+        client: Vec::new(),
         data_from: None,
         dry_run: addition.dry_run,
         consent: Consent {
@@ -118,6 +121,11 @@ pub(in crate::operator) fn remove(site: &mut Site, node: Option<&str>, yes: bool
         return Err(Error::State(format!("type this on a node that stays, not on {node}")));
     }
     members.retain(|member| member.name != node);
+    if site.has_watchdogs() && members.len() < sbd::LEAST_NODES {
+        let text = "watchdogs fence this cluster, and two nodes have no majority: `baton add` another one first, or \
+                    `baton remove --all`";
+        return Err(Error::State(text.to_owned()));
+    }
     let leaving = site.status()?.node(node);
     if leaving.is_some_and(|node| node.unclean) {
         let text = format!("{node} is lost, and may still run. First: baton confirm-off {node}");
@@ -186,7 +194,7 @@ fn reach_named(site: &Site, names: &[String]) -> Result<Vec<Node>> {
 /// Has the nodes that stay forget one that has left.
 pub(super) fn forget(site: &mut Site, left: &str, staying: &[Member], nodes: &[Node]) -> Result<()> {
     let corosync = files::corosync(&corosync()?, staying);
-    on_all(nodes, |node| node.ask(&Task::Members(corosync.clone()), QUICK))?;
+    on_all(nodes, |node| node.change(vec![Change::Members(corosync.clone())]))?;
     site.refresh()?;
     if site.configuration.nodes().iter().any(|node| node == left) {
         site.change("crm_node", &["--force", "--remove", left])?;

@@ -6,20 +6,30 @@
 
 mod address;
 mod adoption;
+mod change;
 mod cluster;
 mod drill;
+mod dry_run;
 mod files;
+mod filter;
+mod firewall;
+mod interfaces;
 mod join;
 mod look;
 mod members;
+mod network;
 mod node;
 mod options;
 mod packages;
 mod plan;
 mod prepare;
+mod questions;
 mod release;
 mod say;
+mod sbd;
 mod servers;
+mod source;
+mod steps;
 mod switch;
 mod take_over;
 mod task;
@@ -28,7 +38,7 @@ mod visit;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use super::screen::{self, Colour};
+use super::screen;
 use super::site::Site;
 use super::{Health, at_once, status};
 use crate::error::{Error, Result};
@@ -40,17 +50,16 @@ pub(super) use members::{Addition, add, remove};
 use node::Node;
 pub(super) use options::Options;
 use plan::{Plan, Wanted};
-use prepare::{Preparation, Room};
-use say::{describe, refuse, show_files};
+use questions::Fencing;
+use say::{describe, refuse};
+use steps::Steps;
 use take_over::Former;
-use task::Task;
 
 /// Packages come over the network.
-const INSTALL: Duration = Duration::from_secs(3600);
+const CHANGE: Duration = Duration::from_secs(3600);
 /// Longer than a unit may take to stop.
 const PREPARE: Duration = Duration::from_secs(1200);
 const QUICK: Duration = Duration::from_secs(30);
-const KEEPALIVED: &str = "keepalived.service";
 
 pub(super) fn run(options: &Options) -> Result<Health> {
     set_up(options, false)
@@ -62,62 +71,94 @@ fn set_up(options: &Options, adds: bool) -> Result<Health> {
     let adopted = (options.adopt && cluster.is_none())
         .then(adoption::former)
         .transpose()?;
-    let wanted = match cluster.as_ref().or(adopted.as_ref()).filter(|_| options.adopt) {
+    let mut wanted = match cluster.as_ref().or(adopted.as_ref()).filter(|_| options.adopt) {
         Some(site) => adoption::wanted(site)?,
         None => options::wanted(options)?,
     };
+    wanted.clients = options::clients(options)?;
+    wanted.sbd |= !wanted.adopts && cluster.as_ref().is_some_and(Site::has_watchdogs);
     let mut devices = options::devices(options, &wanted, adds)?;
-    let own_name = own_name(&wanted)?;
     let serving = cluster.as_ref().and_then(Site::primary);
     let serves = serving.is_some();
     let former = match cluster.filter(|_| serves) {
         Some(site) => other_address(&site, wanted.address)?,
         None => None,
     };
+    let own_name = own_name(&wanted)?;
     screen::say("Looking at all nodes. Nothing is changed yet.");
-    let planned = visit::all(&wanted, &devices, &own_name).and_then(|(nodes, visits)| {
-        let taken = (!serves || former.is_some()) && look::is_taken(wanted.address);
-        Ok((nodes, plan::plan(&wanted, &visits, serving.as_deref(), taken)?))
-    });
-    let (nodes, plan) = match planned {
-        Ok(planned) => planned,
+    let nodes = match visit::reach(&wanted.nodes, &own_name) {
+        Ok(nodes) => nodes,
         Err(troubles) => return Ok(refuse(&troubles)),
     };
-    let drill = Drill::of(&wanted, &plan, !devices.is_empty(), !options.consent.yes);
+    let survey = visit::Survey {
+        nodes: &nodes,
+        serving: serving.as_deref(),
+        taken: (!serves || former.is_some()) && look::is_taken(wanted.address),
+        asks: questions::are_answered(options),
+    };
+    let is_fenced = serves || adopted.as_ref().is_some_and(adoption::fences);
+    let Some(plan) = settle(options, &survey, is_fenced, &mut wanted, &mut devices)? else {
+        return Ok(Health::Degraded);
+    };
+    let fences = wanted.sbd || !devices.is_empty();
+    let drill = Drill::of(&wanted, &plan, fences, !options.consent.yes);
     let drill = drill.filter(|_| !options.without_drill && !options.adopt);
     describe(&wanted, &plan, serves);
-    say::remarks(former.as_deref(), drill.as_ref());
-    let lacks_device = devices.is_empty() && !serves && !adopted.as_ref().is_some_and(adoption::fences);
-    devices.extend(lacks_device.then(|| Device::person(&wanted.nodes)));
+    say::remarks(former.as_deref(), drill.as_ref(), fences || is_fenced);
+    devices.extend((!fences && !is_fenced).then(|| Device::person(&wanted.nodes)));
     let added = options.nodes.last().filter(|_| adds);
     let configuration = match &adopted {
         Some(site) => adoption::configuration(site, &plan, &devices),
-        None if serves => changes(&wanted, &devices, added, former.is_some()),
+        None if serves => changes(&wanted, &devices, added, former.is_some(), options.sbd),
         None => configuration(&wanted, &plan, &devices),
     };
+    let steps = Steps::new(&wanted, &plan, serves)?;
     if options.dry_run {
-        show_files(&wanted, &plan, &configuration);
-        screen::say("Nothing was changed.");
+        dry_run::show(steps, &configuration, drill.as_ref());
         return Ok(Health::Fine);
     }
-    if !options::agreed(options, &wanted, lacks_device)? {
+    screen::say("");
+    if !screen::confirm("Go on?", options.consent.yes)? {
         return Ok(Health::Degraded);
     }
-    let done = work(&wanted, &plan, &nodes, serves, configuration).and_then(|()| {
-        if serves && added.is_none() && !devices.is_empty() {
+    let done = work(steps, &nodes, configuration).and_then(|()| {
+        if serves && added.is_none() && fences {
             cluster::retire_person()?;
         }
         cluster::copy(&wanted, &plan, &nodes)?;
         // A node that has joined is told so before it is switched off.
         drop(nodes);
         drill.map_or(Ok(()), |drill| drill.run(options.consent.yes))?;
-        finish(&wanted)
+        finish(&wanted, &plan)
     });
-    done.or_else(|error| {
-        screen::say_painted(Colour::Red, &error.to_string());
-        screen::say("Once that is mended, the same command goes on from here.");
-        Ok(Health::Critical)
-    })
+    Ok(done.unwrap_or_else(|error| say::failure(&error)))
+}
+
+/// Looks, and asks, until there is a plan; none: it was said why there is none. `is_fenced`: by what the cluster has already.
+fn settle(
+    options: &Options,
+    survey: &visit::Survey<'_>,
+    is_fenced: bool,
+    wanted: &mut Wanted,
+    devices: &mut Vec<Device>,
+) -> Result<Option<Plan>> {
+    loop {
+        let Ok(plan) = survey.plan(wanted, devices).map_err(|troubles| refuse(&troubles)) else {
+            return Ok(None);
+        };
+        if is_fenced || wanted.sbd || !devices.is_empty() || options.without_fencing || options.dry_run {
+            return Ok(Some(plan));
+        }
+        match questions::fencing(options, wanted)? {
+            Some(Fencing::Devices(typed)) => *devices = typed,
+            Some(Fencing::Sbd) => wanted.sbd = true,
+            Some(Fencing::Person) => return Ok(Some(plan)),
+            None => {
+                screen::say("Nothing was changed.");
+                return Ok(None);
+            }
+        }
+    }
 }
 
 fn own_name(wanted: &Wanted) -> Result<String> {
@@ -132,34 +173,38 @@ fn own_name(wanted: &Wanted) -> Result<String> {
 
 /// `configuration`: what crmsh loads. Nobody loses a server before it is certain that the nodes reach each other, and that crmsh
 /// takes that.
-fn work(wanted: &Wanted, plan: &Plan, nodes: &[Node], serves: bool, configuration: String) -> Result<()> {
+fn work(mut steps: Steps<'_>, nodes: &[Node], mut configuration: String) -> Result<()> {
+    let Steps { wanted, plan, .. } = steps;
     screen::say("Packages and settings. The database goes on.");
-    if serves && !wanted.adopts {
+    if steps.serves && !wanted.adopts {
         // Before they join: Pacemaker would take the distribution's server there for one of its own.
         let nodes = wanted.nodes.iter();
         let away = nodes.filter(|node| wanted.only_votes(node) || plan.copies.contains(node));
         take_over::load(&away.map(|node| files::only_votes(node)).collect::<Vec<_>>().join("\n"))?;
     }
-    prepare_all(nodes, wanted, plan, serves)?;
+    prepare_all(&steps, nodes)?;
     cluster::form(wanted, plan)?;
     take_over::check(&configuration)?;
-    if wanted.adopts && !serves {
+    if wanted.adopts && !steps.serves {
         // Until then the other agent may promote a replica. After that they are nodes that are added.
-        adoption::serve(nodes, plan, configuration)?;
-        return work(wanted, plan, nodes, true, String::new());
+        adoption::serve(nodes, plan, std::mem::take(&mut configuration))?;
+        steps.serves = true;
+        prepare_all(&steps, nodes)?;
     }
-    make_room(nodes, wanted, plan, serves)?;
-    match serves {
-        true => cluster::change(wanted, plan, &configuration),
-        false => cluster::serve(nodes, plan, served_today(wanted, plan), configuration),
+    on_all(nodes, |node| node.change(steps.make_room(&node.name)))?;
+    match steps.serves {
+        true => cluster::change(wanted, plan, &configuration)?,
+        false => cluster::serve(nodes, plan, served_today(&steps), configuration)?,
     }
+    on_all(nodes, |node| node.change(steps.release_address(&node.name)))
 }
 
 /// What changes in Pacemaker's configuration, for crmsh. `added`: a node that brings its own devices.
-fn changes(wanted: &Wanted, devices: &[Device], added: Option<&String>, moves: bool) -> String {
+fn changes(wanted: &Wanted, devices: &[Device], added: Option<&String>, moves: bool, sbd: bool) -> String {
     let shared = added.map_or(files::SHARED.to_owned(), |node| format!("fence-{node}"));
     let mut resources = files::fencing(&shared, devices);
     resources.extend(moves.then(|| files::address(wanted.address, wanted.prefix)));
+    resources.extend(sbd.then(|| sbd::PROPERTY.to_owned()));
     resources.join("\n")
 }
 
@@ -185,7 +230,7 @@ fn other_address(site: &Site, wanted: IpAddr) -> Result<Option<String>> {
     }
 }
 
-fn finish(wanted: &Wanted) -> Result<Health> {
+fn finish(wanted: &Wanted, plan: &Plan) -> Result<Health> {
     screen::say("");
     let health = status::run(&Site::find(None, QUICK)?, false)?;
     screen::say("");
@@ -195,6 +240,7 @@ fn finish(wanted: &Wanted) -> Result<Health> {
         false => format!("Applications connect to {address} from now on, not to localhost or to one node."),
     };
     screen::say_wrapped("", &text);
+    screen::say_wrapped("", &say::reach(plan));
     Ok(health)
 }
 
@@ -205,74 +251,32 @@ pub(super) fn task() -> Result<Health> {
 
 /// Of Pacemaker.
 fn configuration(wanted: &Wanted, plan: &Plan, devices: &[Device]) -> String {
-    let (nodes, parameters) = (wanted.nodes.len(), plan.server.parameters());
+    let (nodes, parameters) = (wanted.nodes.len(), plan.server.parameters(plan.encrypts));
     let witness = wanted.witness.as_deref();
-    files::pacemaker(nodes, witness, wanted.address, wanted.prefix, devices, &parameters)
-}
-
-/// What serves the database on a node before the cluster does.
-fn units(plan: &Plan, node: &String) -> Vec<String> {
-    let keepalived = plan.keepalived.contains(node).then_some(KEEPALIVED);
-    let units = std::iter::once(plan.server.product.unit()).chain(keepalived);
-    units.map(str::to_owned).collect()
+    let watchdogs = if wanted.sbd { sbd::PROPERTY } else { "" };
+    files::pacemaker(nodes, witness, wanted.address, wanted.prefix, devices, &parameters) + watchdogs
 }
 
 /// What serves the database today.
-fn served_today(wanted: &Wanted, plan: &Plan) -> Former {
+fn served_today(steps: &Steps<'_>) -> Former {
+    let Steps { wanted, plan, .. } = steps;
     let address = (wanted.address.to_string(), wanted.prefix.to_string());
     Former {
-        units: units(plan, &plan.primary),
+        units: steps.units(&plan.primary),
         settings: Some(plan.server.product.settings_file().display().to_string()),
         addresses: Vec::from_iter(plan.keeps_address.then_some(address)),
     }
 }
 
 /// Installs and configures all nodes. Their servers go on.
-fn prepare_all(nodes: &[Node], wanted: &Wanted, plan: &Plan, serves: bool) -> Result<()> {
-    let corosync = files::corosync(&members::corosync()?, &plan.members);
-    // Corosync demands 1024 bits, and MySQL takes 32 characters.
-    let (key, password) = (
-        prepare::secret::<128>(prepare::KEY)?,
-        prepare::secret::<16>(files::PASSWORD)?,
-    );
-    let goes_on = |name: &String| wanted.knows(name) && !plan.copies.contains(name);
-    // What somebody added there stays. And another agent must not start a server with ours.
-    let keeps_settings = |name: &String| if serves { goes_on(name) } else { wanted.adopts };
-    let preparation = |name: &String| Preparation {
-        corosync: (!wanted.adopts).then(|| (corosync.clone(), key.clone())),
-        password: password.clone(),
-        settings: (!wanted.only_votes(name) && !keeps_settings(name)).then(|| {
-            let file = plan.server.product.settings_file().display().to_string();
-            (file, plan.server.product.settings(plan.number(name)))
-        }),
-    };
+fn prepare_all(steps: &Steps<'_>, nodes: &[Node]) -> Result<()> {
     // The cluster counts the votes of new nodes from the moment in which the known ones hear of them.
-    let (known, new): (Vec<&Node>, Vec<&Node>) = nodes.iter().partition(|node| serves && goes_on(&node.name));
-    let install = |node: &&Node| {
-        let packages = plan.packages.iter().filter(|(name, _)| *name == node.name);
-        let packages = packages.flat_map(|(_, names)| names);
-        let () = node.ask(&Task::Install(packages.cloned().collect()), INSTALL)?;
-        node.ask(&Task::Prepare(preparation(&node.name)), PREPARE)
-    };
+    let (known, new): (Vec<&Node>, Vec<&Node>) = nodes.iter().partition(|node| steps.goes_on(&node.name));
     for nodes in [new, known] {
-        on_all(&nodes, install)?;
-        on_all(&nodes, |node| node.ask(&Task::Start, PREPARE))?;
+        on_all(&nodes, |node| node.change(steps.prepare(&node.name)))?;
+        on_all(&nodes, |node| node.change(Steps::start()))?;
     }
     Ok(())
-}
-
-/// Has the other servers end, whose data do not count.
-fn make_room(nodes: &[Node], wanted: &Wanted, plan: &Plan, serves: bool) -> Result<()> {
-    let is_other = |node: &&Node| !wanted.only_votes(&node.name) && (serves || node.name != plan.primary);
-    let others: Vec<&Node> = nodes.iter().filter(is_other).collect();
-    on_all(&others, |node| {
-        let room = Room {
-            units: units(plan, &node.name),
-            has_own_data: plan.aside.contains(&node.name),
-            awaits_data: plan.copies.contains(&node.name),
-        };
-        node.ask(&Task::MakeRoom(room), PREPARE)
-    })
 }
 
 /// Does the same on all nodes.

@@ -11,6 +11,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 
+use super::change::Change;
 use super::join::{Joined, Order};
 use super::task::Task;
 use crate::error::{Error, Result};
@@ -107,6 +108,13 @@ impl Node {
                 self.name, output.status
             ))),
             (false, reason) => Err(Error::State(format!("{}: {reason}", self.name))),
+        }
+    }
+
+    pub(super) fn change(&self, changes: Vec<Change>) -> Result<()> {
+        match changes.is_empty() {
+            true => Ok(()),
+            false => self.ask(&Task::Change(changes), super::CHANGE),
         }
     }
 

@@ -1,17 +1,16 @@
-//! What somebody types, and is asked.
-
-use std::net::IpAddr;
+//! What somebody types.
 
 use super::files::Device;
+use super::network::Network;
 use super::plan::Wanted;
-use super::{members, switch};
+use super::{members, sbd};
 use crate::error::{Error, Result};
-use crate::operator::{Consent, screen};
+use crate::operator::Consent;
 
 #[derive(clap::Args)]
 pub(in crate::operator) struct Options {
     /// The machines, by the names that they have
-    #[arg(required_unless_present = "adopt", num_args = 2.., value_name = "NODE")]
+    #[arg(required_unless_present = "adopt", value_name = "NODE")]
     pub(super) nodes: Vec<String>,
     /// A machine without a database that only votes: with two others, either may fail, and nobody waits for the other one
     #[arg(long, value_name = "NODE")]
@@ -20,21 +19,27 @@ pub(in crate::operator) struct Options {
     #[arg(long, value_name = "IP/LENGTH", required_unless_present = "adopt")]
     pub(super) address: Option<String>,
     /// Take over this node's cluster, which has ocf:heartbeat:mysql or mariadb
-    #[arg(long, conflicts_with_all = ["nodes", "witness", "address", "data_from"])]
+    #[arg(long, conflicts_with_all = ["nodes", "witness", "address", "data_from", "sbd"])]
     pub(super) adopt: bool,
     /// What switches a lost machine off, such as 'fence_ipmilan ip=192.0.2.11 pcmk_host_list=web1 ...'; may be repeated
     #[arg(long, value_name = "'AGENT NAME=VALUE ...'")]
     pub(super) fence: Vec<String>,
-    /// Without such a device: after the loss of a machine, the cluster waits for a person
+    /// In place of a device, with three machines or more: one that loses the others is reset by its own watchdog (diskless SBD)
+    #[arg(long, conflicts_with_all = ["fence", "without_fencing"])]
+    pub(super) sbd: bool,
+    /// Without either: after the loss of a machine, the cluster waits for a person
     #[arg(long, conflicts_with = "fence")]
     pub(super) without_fencing: bool,
+    /// Who reaches the database besides the nodes, or "all"; may be repeated. By default whoever can today
+    #[arg(long, value_name = "IP[/LENGTH]")]
+    pub(super) client: Vec<String>,
     /// Do not switch a replica off, and the primary over and back, at the end
     #[arg(long)]
     pub(super) without_drill: bool,
     /// The node whose data stay, where several have some
     #[arg(long, value_name = "NODE")]
     pub(super) data_from: Option<String>,
-    /// Only say what would happen
+    /// Only print the files and commands
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
@@ -43,12 +48,8 @@ pub(in crate::operator) struct Options {
 
 pub(super) fn wanted(options: &Options) -> Result<Wanted> {
     let typed = options.address.as_deref().unwrap_or_default();
-    let address = typed.split_once('/').and_then(|(ip, length)| {
-        let (ip, length): (IpAddr, u8) = (ip.parse().ok()?, length.parse().ok()?);
-        let most = if ip.is_ipv4() { 32 } else { 128 };
-        (1..=most).contains(&length).then_some((ip, length))
-    });
-    let (address, prefix) = address.ok_or_else(|| {
+    let network = Network::parse(typed).filter(|network| typed.contains('/') && network.length > 0);
+    let Network { address, length } = network.ok_or_else(|| {
         Error::parameter(
             "--address",
             typed,
@@ -69,11 +70,20 @@ pub(super) fn wanted(options: &Options) -> Result<Wanted> {
     if let Some(name) = nodes.iter().find(twice) {
         return Err(Error::parameter("NODE", name, "each machine once"));
     }
+    if let [only] = &options.nodes[..] {
+        return Err(Error::parameter("NODE", only, "at least two servers"));
+    }
+    if options.sbd && nodes.len() < sbd::LEAST_NODES {
+        let text = "--sbd needs a majority, which two machines that lose each other do not have: add --witness NODE";
+        return Err(Error::State(text.to_owned()));
+    }
     Ok(Wanted {
+        sbd: options.sbd,
+        clients: Vec::new(),
         nodes,
         witness: options.witness.clone(),
         address,
-        prefix,
+        prefix: length,
         data_from: options.data_from.clone(),
         known: members::known()?,
         adopts: false,
@@ -96,27 +106,13 @@ pub(super) fn devices(options: &Options, wanted: &Wanted, adds: bool) -> Result<
     Ok(devices)
 }
 
-/// The one question, or two where there is no device.
-pub(super) fn agreed(options: &Options, wanted: &Wanted, lacks_device: bool) -> Result<bool> {
-    const WORDS: &str = "without fencing";
-    const OPTIONS: &str = "--fence 'AGENT NAME=VALUE ...', or --without-fencing";
-    screen::say("");
-    if lacks_device {
-        let text = "No fencing device: the crash of a server and a switchover are handled, but if a whole machine is lost, writes \
-                    stop until somebody has made sure that it is off, and types `baton confirm-off NODE`.";
-        screen::say_wrapped("", text);
-        if let Some(suggestion) = switch::suggestion(&wanted.nodes) {
-            screen::say(&suggestion);
-        }
+pub(super) fn clients(options: &Options) -> Result<Vec<Network>> {
+    if options.client.iter().any(|typed| typed == "all") {
+        return Ok(Network::ALL.to_vec());
     }
-    if lacks_device && !options.without_fencing {
-        if options.consent.yes {
-            return Err(Error::State(format!("add {OPTIONS}")));
-        }
-        if screen::ask(&format!("To go on like that, type \"{WORDS}\": "), OPTIONS)? != WORDS {
-            screen::say("Nothing was changed.");
-            return Ok(false);
-        }
-    }
-    screen::confirm("Go on?", options.consent.yes)
+    let wrong = |typed: &str| Error::parameter("--client", typed, "an address, a network such as 192.0.2.0/24, or all");
+    let typed = options.client.iter();
+    typed
+        .map(|typed| Network::parse(typed).ok_or_else(|| wrong(typed)))
+        .collect()
 }

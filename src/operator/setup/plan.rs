@@ -2,11 +2,15 @@
 
 use std::net::IpAddr;
 
-use super::address;
 use super::files::{FORGET_CLUSTER, Member, OWN_CLUSTER};
+use super::filter::{self, Filter};
+use super::interfaces::Edit;
 use super::look::Seen;
-use super::servers::{self, follows, replicates, schemas};
-use crate::mysql::adopt::Installed;
+use super::network::Network;
+use super::sbd::{self, Watchdog};
+use super::servers::{self, follows, replicates, runs, schemas};
+use super::{address, source};
+use crate::mysql::adopt::{Family, Installed};
 use crate::operator::trouble::Trouble;
 
 /// More than this between two clocks, and nobody can read the logs of two nodes together.
@@ -25,6 +29,10 @@ pub(super) struct Wanted {
     pub(super) known: Vec<Member>,
     /// The cluster is somebody else's. Corosync and the address stay as they are.
     pub(super) adopts: bool,
+    /// Who reaches the database besides the nodes; empty: whoever can today.
+    pub(super) clients: Vec<Network>,
+    /// Watchdogs fence.
+    pub(super) sbd: bool,
 }
 
 impl Wanted {
@@ -62,8 +70,13 @@ pub(super) struct Plan {
     pub(super) aside: Vec<String>,
     /// Nodes on which keepalived moves the floating address today.
     pub(super) keepalived: Vec<String>,
-    /// Nodes whose server answers on every network from now on.
-    pub(super) opens: Vec<String>,
+    pub(super) filter: Option<Filter>,
+    /// Whether replication is encrypted.
+    pub(super) encrypts: bool,
+    /// Nodes on which SBD does not run yet, and is to.
+    pub(super) new_watchdogs: Vec<String>,
+    /// The files that give a node the floating address at each boot, without that.
+    pub(super) edits: Vec<(String, Edit)>,
     /// Hosts that replicate from the primary, and are no nodes.
     pub(super) other_replicas: Vec<String>,
     /// The primary has the floating address already, and nothing but the cluster would bring it back.
@@ -96,8 +109,9 @@ pub(super) fn plan(
         let problem = format!("{} is in use already: take a free address", wanted.address);
         found.push(Trouble::everywhere(problem, None));
     }
-    let (visits, voters) = visits.split_at(visits.len() - wanted.witness.iter().len());
-    let source = match source(wanted, visits, serving) {
+    let all = visits;
+    let (visits, _) = all.split_at(all.len() - wanted.witness.iter().len());
+    let source = match source::find(wanted, visits, serving) {
         Ok((visit, server)) => {
             let others = visits.iter().filter(|other| other.node != visit.node);
             let copies = others.filter(|other| !has_copy(wanted, other, serving));
@@ -107,42 +121,58 @@ pub(super) fn plan(
             found.extend(servers::stopped(visit, server).filter(|_| serving.is_none()));
             let is_used = serving.is_none() || taken;
             found.extend(address::live(wanted, visits, &members, &visit.node).filter(|_| is_used));
-            Some((visit, server, copies))
+            let filter = Filter::of(wanted, all, visit);
+            found.extend(visits.iter().filter_map(|visit| filter.as_ref()?.locks_out(visit)));
+            Some((visit, server, copies, filter))
         }
         Err(trouble) => {
             found.push(trouble);
             None
         }
     };
-    let Some((visit, server, copies)) = source.filter(|_| found.is_empty()) else {
+    let Some((visit, server, copies, filter)) = source.filter(|_| found.is_empty()) else {
         return Err(found);
     };
     let names = |of: &dyn Fn(&&Visit) -> bool| visits.iter().filter(of).map(|visit| visit.node.clone()).collect();
     let copies: Vec<String> = copies.iter().map(|other| other.node.clone()).collect();
-    let is_new = |visit: &Visit| serving.is_none() || copies.contains(&visit.node);
-    let family = server.product.family;
-    let packages = visits.iter().map(|visit| (visit, Some(family)));
-    let packages = packages.chain(voters.iter().map(|visit| (visit, None)));
+    let packages = all
+        .iter()
+        .filter_map(|visit| packages(wanted, visit, server.product.family, filter.is_some()));
+    let unarmed = all
+        .iter()
+        .filter(|visit| wanted.sbd && visit.seen.watchdog != Watchdog::Armed);
     let upgrade = |visit: &Visit| Some((visit.node.clone(), visit.seen.packages.upgrade()?));
     Ok(Plan {
         primary: visit.node.clone(),
         server: server.clone(),
         members,
-        packages: packages
-            .map(|(visit, family)| {
-                let seen = &visit.seen;
-                (visit.node.clone(), seen.packages.missing(family, seen.server.is_some()))
-            })
-            .filter(|(_, packages)| !packages.is_empty())
-            .collect(),
+        packages: packages.collect(),
         upgrades: visits.iter().filter_map(upgrade).collect(),
         aside: names(&|other| other.node != visit.node && has_own(wanted, other, visit, serving)),
         keepalived: names(&|visit| visit.seen.keepalived),
-        opens: names(&|visit| is_new(visit) && !servers::is_open(visit)),
+        filter,
+        encrypts: visits
+            .iter()
+            .flat_map(|visit| &visit.seen.server)
+            .all(Installed::can_encrypt),
+        new_watchdogs: unarmed.map(|visit| visit.node.clone()).collect(),
+        edits: all.iter().flat_map(address::edits).collect(),
         other_replicas: servers::other_replicas(visits, server),
         keeps_address: address::is_on(wanted, visit) && !visit.seen.keepalived,
         copies,
     })
+}
+
+/// What a node lacks, if anything.
+fn packages(wanted: &Wanted, visit: &Visit, family: Family, filters: bool) -> Option<(String, Vec<String>)> {
+    let (seen, has_database) = (&visit.seen, !wanted.only_votes(&visit.node));
+    let mut names = seen
+        .packages
+        .missing(has_database.then_some(family), seen.server.is_some());
+    for (name, is_needed) in [(filter::PACKAGE, filters && has_database), (sbd::PACKAGE, wanted.sbd)] {
+        names.extend((is_needed && !seen.packages.has(name)).then(|| name.to_owned()));
+    }
+    (!names.is_empty()).then(|| (visit.node.clone(), names))
 }
 
 /// It was a node of this cluster before. What data it has are copies, or half of them.
@@ -165,10 +195,6 @@ fn has_own(wanted: &Wanted, visit: &Visit, source: &Visit, serving: Option<&str>
 fn has_copy(wanted: &Wanted, visit: &Visit, serving: Option<&str>) -> bool {
     let server = visit.seen.server.as_ref();
     belongs(wanted, visit, serving) && server.is_some_and(|server| server.is_whole)
-}
-
-fn runs(visit: &Visit) -> bool {
-    visit.seen.server.as_ref().is_some_and(|server| server.running)
 }
 
 /// What is wrong with a node, whatever the others are like.
@@ -227,6 +253,7 @@ fn alone(wanted: &Wanted, visit: &Visit, serving: Option<&str>) -> Vec<Trouble> 
     }
     found.extend(address::near(wanted, visit).filter(|_| !wanted.adopts && !wanted.only_votes(node)));
     found.extend(address::configured(wanted, visit));
+    found.extend(sbd::obstacle(wanted, visit));
     found
 }
 
@@ -267,57 +294,6 @@ fn members(wanted: &Wanted, visits: &[Visit], found: &mut Vec<Trouble>) -> Vec<M
         })
     });
     members.collect()
-}
-
-/// The node whose data everybody gets.
-fn source<'a>(
-    wanted: &Wanted,
-    visits: &'a [Visit],
-    serving: Option<&str>,
-) -> Result<(&'a Visit, &'a Installed), Trouble> {
-    let mut with_data: Vec<&Visit> = visits.iter().filter(|visit| !schemas(visit).is_empty()).collect();
-    // An earlier run that was interrupted has stopped the servers of the others.
-    if !wanted.known.is_empty() && with_data.iter().any(|visit| runs(visit)) {
-        with_data.retain(|visit| runs(visit));
-    }
-    let named = serving.or(wanted.data_from.as_deref());
-    let chosen = match (named, &with_data[..]) {
-        (Some(name), _) => visits.iter().find(|visit| visit.node == name),
-        (None, []) => visits.iter().find(|visit| visit.seen.server.is_some()),
-        (None, [one]) => Some(*one),
-        (None, several) if let Some(original) = original(wanted, several) => Some(original),
-        (None, [first, ..]) => {
-            let each = with_data
-                .iter()
-                .map(|visit| format!("{} has {}", visit.node, schemas(visit).join(", ")));
-            let text = format!(
-                "several nodes have data, and only those of one can stay: {}. Name it; those of the others are kept beside them",
-                each.collect::<Vec<_>>().join("; ")
-            );
-            return Err(Trouble::everywhere(
-                text,
-                Some(format!("baton setup ... --data-from {}", first.node)),
-            ));
-        }
-    };
-    let nobody = || {
-        let text = match named {
-            Some(name) => format!("{name} has no database server"),
-            None => "no node has a database server. Install one on the first".to_owned(),
-        };
-        Trouble::everywhere(text, Some("apt-get install mariadb-server".to_owned()))
-    };
-    let visit = chosen.ok_or_else(nobody)?;
-    Ok((visit, visit.seen.server.as_ref().ok_or_else(nobody)?))
-}
-
-/// The one of them from which all others replicate. If each replicates from the other, the floating address is where people write.
-fn original<'a>(wanted: &Wanted, visits: &[&'a Visit]) -> Option<&'a Visit> {
-    let is_original = |one: &&&Visit| {
-        let mut others = visits.iter().filter(|other| other.node != one.node);
-        others.all(|other| replicates(other, one) && (!follows(one, other) || address::is_on(wanted, one)))
-    };
-    visits.iter().find(is_original).copied()
 }
 
 #[cfg(test)]

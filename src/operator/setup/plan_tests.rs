@@ -19,6 +19,8 @@ fn wanted() -> Wanted {
         data_from: None,
         known: Vec::new(),
         adopts: false,
+        clients: Vec::new(),
+        sbd: false,
     }
 }
 
@@ -127,7 +129,7 @@ fn of_two_with_data_somebody_names_one_and_the_others_are_kept() {
     visits[1].seen.server = Some(server(&["blog"]));
     let text = refused(&visits, false);
     assert!(
-        text.contains("web1 has shop; web2 has blog") && text.contains("--data-from web1"),
+        text.contains("web1 has shop; web2 has blog") && text.contains("--data-from NODE"),
         "{text}"
     );
     let wanted = Wanted {
@@ -247,17 +249,13 @@ fn what_changes_for_others_is_told() {
     let mut visits = visits();
     visits[0].seen.server.as_mut().unwrap().habits = Some(Habits {
         port: 3306,
-        is_open: true,
         replicas: ["192.0.2.12", "web2.example.net", "192.0.2.7"]
             .map(str::to_owned)
             .to_vec(),
         ..Habits::default()
     });
     let told = plan(&wanted(), &visits, None, false).unwrap();
-    assert_eq!(
-        (&told.opens[..], &told.other_replicas[..]),
-        (&["web2".to_owned()][..], &["192.0.2.7".to_owned()][..])
-    );
+    assert_eq!(told.other_replicas, ["192.0.2.7"]);
 }
 
 #[test]
@@ -297,12 +295,13 @@ fn an_address_that_is_in_use_stays_where_the_data_are() {
     let mut visits = visits();
     visits[0].seen.networks.push((ip(100), 32));
     assert!(plan(&wanted(), &visits, None, true).unwrap().keeps_address);
-    visits[1].seen.address_in = Some(Place {
+    let place = Place {
         path: "/etc/network/interfaces".into(),
         line: 7,
-    });
+    };
+    visits[1].seen.address_in = vec![(place, None)];
     assert!(refused(&visits, true).contains("editor +7 /etc/network/interfaces"));
-    visits[1].seen.address_in = None;
+    visits[1].seen.address_in.clear();
     visits[0].seen.keepalived = true;
     let with_keepalived = plan(&wanted(), &visits, None, true).unwrap();
     assert_eq!(
@@ -357,13 +356,13 @@ fn of_a_replicating_pair_the_source_has_the_data() {
         schemas: vec!["blog".to_owned()],
         ..replica("web1")
     });
-    assert!(refused(&visits, false).contains("several nodes have data"));
+    assert!(refused(&visits, false).contains("Several nodes have data"));
     visits[1].seen.server = Some(replica("db.example.net"));
-    assert!(refused(&visits, false).contains("several nodes have data"));
+    assert!(refused(&visits, false).contains("Several nodes have data"));
     // Each is the replica of the other.
     visits[0].seen.server = Some(replica("web2"));
     visits[1].seen.server = Some(replica("web1"));
-    assert!(refused(&visits, false).contains("several nodes have data"));
+    assert!(refused(&visits, false).contains("Several nodes have data"));
     visits[1].seen.networks.push((ip(100), 32));
     let chosen = || plan(&wanted(), &visits, None, true).unwrap();
     assert_eq!(

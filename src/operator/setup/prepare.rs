@@ -4,9 +4,8 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
-use super::files::{COROSYNC, PASSWORD, database};
+use super::change::Change;
+use super::files::{COROSYNC, database};
 use super::members;
 use super::node::{self, INSTALLED};
 use crate::error::{Error, Result};
@@ -17,47 +16,28 @@ use crate::sys::{clock, files, process, random};
 
 pub(super) const KEY: &str = "/etc/corosync/authkey";
 /// Pacemaker makes this directory again.
-const CIB: &str = "/var/lib/pacemaker/cib";
+pub(super) const CIB: &str = "/var/lib/pacemaker/cib";
 /// Packages ask this program whether they may start something.
 const POLICY: &str = "/usr/sbin/policy-rc.d";
 const NOTHING_STARTS: &str = "#!/bin/sh\n# Left by `baton setup` if it was interrupted: remove it.\nexit 101\n";
+pub(super) const INSTALL: [&str; 5] = ["install", "--yes", "--no-install-recommends", "--no-upgrade", "--"];
 const APT: Duration = Duration::from_secs(1800);
 /// Debian's units give a server 900 s to stop.
 const UNIT: Duration = Duration::from_secs(1000);
 /// Passes the primary on before a node shuts down. A package has it, too.
-const HANDOVER: &str = "baton-handover.service";
+pub(super) const HANDOVER: &str = "baton-handover.service";
+pub(super) const HANDOVER_FILE: &str = "/usr/lib/systemd/system/baton-handover.service";
 const HANDOVER_UNIT: &str = include_str!("../../../packaging/baton-handover.service");
 const SERVER_UNITS: [&str; 2] = ["mariadb.service", "mysql.service"];
 /// systemctl refuses, and refers to the unit's status, which begins with the description.
-pub(super) const REFUSAL: &str = "# Written by `baton setup`.\n[Unit]\n\
+const REFUSAL: &str = "# Written by `baton setup`.\n[Unit]\n\
                        Description=The cluster runs this server: baton status, baton restart, baton pause\n\
                        RefuseManualStart=yes\n";
-const LINKS: [&str; 3] = [
+pub(super) const LINKS: [&str; 3] = [
     "/usr/lib/ocf/resource.d/baton/mysql",
     "/usr/lib/ocf/resource.d/baton/floating-ip",
     "/usr/sbin/fence_baton",
 ];
-
-/// What is written on a node. Not `Debug`: it has secrets.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Preparation {
-    /// Its configuration and its key; none: somebody else made the cluster.
-    pub(super) corosync: Option<(String, String)>,
-    pub(super) password: String,
-    /// The file with the server's settings, and what is in it; none: it stays as it is, or this machine only votes.
-    pub(super) settings: Option<(String, String)>,
-}
-
-/// What the cluster takes the place of, on a node whose data do not count.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Room {
-    /// Units of the distribution that end.
-    pub(super) units: Vec<String>,
-    /// The server has data that somebody may want to have back.
-    pub(super) has_own_data: bool,
-    /// It gets a copy of another one's data.
-    pub(super) awaits_data: bool,
-}
 
 /// Installs this program with its links, and packages. Nothing is started, restarted or upgraded.
 pub(super) fn install(packages: &[String]) -> Result<()> {
@@ -71,9 +51,9 @@ pub(super) fn install(packages: &[String]) -> Result<()> {
         files::remove(link)?;
         symlink(INSTALLED, link).map_err(|error| Error::file("cannot make", link, error))?;
     }
-    let handover = Path::new("/usr/lib/systemd/system").join(HANDOVER);
+    let handover = Path::new(HANDOVER_FILE);
     if !handover.exists() {
-        write(&handover, HANDOVER_UNIT.as_bytes(), 0o644)?;
+        write(handover, HANDOVER_UNIT.as_bytes(), 0o644)?;
         systemctl(&["daemon-reload"])?;
     }
     let policy = files::read(Path::new(POLICY))?;
@@ -107,7 +87,7 @@ fn apt(packages: &[String]) -> Result<()> {
         let options = options.into_iter().flat_map(|option| ["-o", option]);
         quiet("apt-get").args(options.chain(arguments.iter().copied()))
     };
-    let install = get(&["install", "--yes", "--no-install-recommends", "--no-upgrade", "--"]).args(packages.to_vec());
+    let install = get(&INSTALL).args(packages.to_vec());
     // The lists of packages are often old enough, and updating them needs the network.
     if install.output(Deadline::after(APT)).is_err() {
         // An earlier run may have been interrupted.
@@ -119,22 +99,12 @@ fn apt(packages: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Writes the files. A server that runs goes on, and reads its settings when the cluster starts it.
-pub(super) fn prepare(wanted: &Preparation) -> Result<()> {
-    if let Some((settings, text)) = &wanted.settings {
-        write(Path::new(settings), text.as_bytes(), 0o644)?;
-    }
-    write(Path::new(PASSWORD), wanted.password.as_bytes(), 0o600)?;
-    let Some((corosync, key)) = &wanted.corosync else {
-        return Ok(());
-    };
+pub(super) fn end_other_cluster() -> Result<()> {
     if members::known()?.is_empty() {
-        // Debian's packages make a cluster of this node alone.
         systemctl(&["stop", "pacemaker.service", "corosync.service"])?;
         put_configuration_aside()?;
     }
-    write(Path::new(KEY), key.as_bytes(), 0o400)?;
-    write_members(corosync)
+    Ok(())
 }
 
 /// Of the configurations that its nodes have, a cluster takes the one that was changed most often: that may be an old one, which
@@ -148,36 +118,20 @@ fn put_configuration_aside() -> Result<()> {
     }
 }
 
-/// Ends the server of the distribution, and makes room for the data that come.
-pub(super) fn make_room(room: &Room) -> Result<()> {
-    for unit in &room.units {
-        systemctl(&["disable", "--now", unit])?;
-    }
-    forbid(&room.units)?;
-    if room.has_own_data {
-        adopt::keep_data(&database(), &clock::host_name())?;
-    }
-    if room.awaits_data {
-        adopt::await_data(&database(), &clock::host_name())?;
-    }
-    // The drill cuts this machine's power.
-    nix::unistd::sync();
-    Ok(())
-}
-
-pub(super) fn refusal_of(unit: &str) -> PathBuf {
+fn refusal_of(unit: &str) -> PathBuf {
     format!("/etc/systemd/system/{unit}.d/baton.conf").into()
 }
 
-/// Has the distribution's unit, which is among these, refuse to start a server beside the cluster's.
-pub(super) fn forbid(units: &[String]) -> Result<()> {
-    for unit in units.iter().filter(|unit| SERVER_UNITS.contains(&unit.as_str())) {
-        write(&refusal_of(unit), REFUSAL.as_bytes(), 0o644)?;
-    }
-    systemctl(&["daemon-reload"])
+/// Ends these units for good. The distribution's server, which is among them, refuses to start beside the cluster's from then on.
+pub(super) fn retire(units: &[String]) -> Vec<Change> {
+    let mut changes = vec![Change::run(&format!("systemctl disable --now {}", units.join(" ")))];
+    let servers = units.iter().filter(|unit| SERVER_UNITS.contains(&unit.as_str()));
+    changes.extend(servers.map(|unit| Change::write(refusal_of(unit), REFUSAL)));
+    changes.push(Change::run("systemctl daemon-reload"));
+    changes
 }
 
-/// Takes [`forbid`] back.
+/// Lets the distribution's server start again.
 pub(super) fn allow() -> Result<()> {
     SERVER_UNITS
         .iter()
@@ -200,6 +154,9 @@ pub(super) fn write_members(text: &str) -> Result<()> {
 /// Stops the cluster's programs on this node for good, and forgets the cluster. The data stay.
 pub(super) fn leave() -> Result<()> {
     systemctl(&["disable", "--now", HANDOVER, "pacemaker.service", "corosync.service"])?;
+    if systemctl(&["is-enabled", "sbd.service"]).is_ok() {
+        systemctl(&["disable", "sbd.service"])?;
+    }
     put_configuration_aside()?;
     allow()?;
     adopt::forget_cluster(&database())?;
@@ -208,8 +165,10 @@ pub(super) fn leave() -> Result<()> {
         .try_for_each(|file| files::remove(Path::new(file)))
 }
 
-pub(super) fn start_cluster() -> Result<()> {
-    systemctl(&["enable", "--now", "corosync.service", "pacemaker.service", HANDOVER])
+pub(super) fn run(words: &[String]) -> Result<()> {
+    let mut words = words.iter().cloned();
+    let command = Command::new(words.next().unwrap_or_default()).args(words);
+    command.output(Deadline::after(UNIT)).map(drop)
 }
 
 pub(super) fn systemctl(arguments: &[&str]) -> Result<()> {

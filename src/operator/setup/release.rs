@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::files::Member;
 use super::node::Node;
 use super::prepare::{self, systemctl};
 use super::take_over::{self, Former};
 use super::task::Task;
-use super::{members, on_all};
+use super::{filter, members, on_all};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::adopt;
@@ -32,7 +33,7 @@ pub(super) struct Release {
 }
 
 pub(super) fn all(site: &mut Site, yes: bool) -> Result<Health> {
-    let mut members = members::required()?;
+    let members = members::required()?;
     let own_name = site.own_name.clone();
     match site.primary() {
         Some(primary) if primary == own_name => {}
@@ -79,6 +80,13 @@ pub(super) fn all(site: &mut Site, yes: bool) -> Result<Health> {
     say(format!(
         "{ips} stays on {own_name} until that reboots: put it into the configuration of its network"
     ));
+    if Path::new(filter::RULES).exists() {
+        say(format!(
+            "{} goes on to keep others from port 3306: {}",
+            filter::UNIT,
+            filter::RULES
+        ));
+    }
     if !screen::confirm("Go on?", yes)? {
         return Ok(Health::Degraded);
     }
@@ -89,23 +97,40 @@ pub(super) fn all(site: &mut Site, yes: bool) -> Result<Health> {
             addresses,
         })
     };
-    let mut nodes = members::reach(site, &members)?;
-    for name in others {
-        let (leaving, staying): (Vec<Node>, Vec<Node>) = nodes.into_iter().partition(|node| node.name == name);
-        nodes = staying;
-        members.retain(|member| member.name != name);
-        pause::pause_now(site, &name)?;
-        if servers.contains(&name) {
-            on_all(&leaving, |node| node.ask(&release(None), LIMIT))?;
-            screen::say(&format!("{name} is a replica of {own_name}."));
-        } else {
-            on_all(&leaving, |node| node.ask(&Task::Leave, LIMIT))?;
-        }
-        members::forget(site, &name, &members, &nodes)?;
-    }
+    dismiss(site, members, &others, &release(None))?;
     let () = Node::here(&own_name).ask(&release(Some(addresses)), LIMIT)?;
     screen::say(&format!("{own_name} serves the database without a cluster."));
     Ok(Health::Fine)
+}
+
+/// Has the others leave, one after the other. `release`: what a server does for that.
+fn dismiss(site: &mut Site, mut members: Vec<Member>, others: &[String], release: &Task) -> Result<()> {
+    let (servers, mut nodes) = (site.nodes(), members::reach(site, &members)?);
+    // A watchdog resets one of two nodes when the other one leaves, and one without quorum unless that is ignored. That is safe
+    // where nobody else could be promoted.
+    let has_watchdogs = site.has_watchdogs();
+    if has_watchdogs {
+        others.iter().try_for_each(|name| pause::pause_now(site, name))?;
+        site.change("crm_attribute", &["--name", "no-quorum-policy", "--update", "ignore"])?;
+    }
+    for name in others {
+        let (leaving, staying): (Vec<Node>, Vec<Node>) = nodes.into_iter().partition(|node| node.name == *name);
+        nodes = staying;
+        members.retain(|member| member.name != *name);
+        if !has_watchdogs {
+            pause::pause_now(site, name)?;
+        }
+        if servers.contains(name) {
+            on_all(&leaving, |node| node.ask(release, LIMIT))?;
+            screen::say(&format!("{name} is a replica of {}.", site.own_name));
+        } else {
+            on_all(&leaving, |node| node.ask(&Task::Leave, LIMIT))?;
+        }
+        if !has_watchdogs {
+            members::forget(site, name, &members, &nodes)?;
+        }
+    }
+    Ok(())
 }
 
 /// Ends the cluster on this node.

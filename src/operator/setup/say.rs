@@ -1,8 +1,10 @@
-//! What `baton setup` says before it does anything.
+//! What `baton setup` says before it does anything, and where it cannot go on.
 
 use super::drill::Drill;
+use super::filter::Clients;
 use super::plan::{Plan, Wanted};
-use super::{files, members, prepare};
+use super::questions::WITHOUT_DEVICE;
+use crate::error::Error;
 use crate::operator::Health;
 use crate::operator::screen::{self, Colour};
 use crate::operator::trouble::Trouble;
@@ -41,25 +43,24 @@ pub(super) fn describe(wanted: &Wanted, plan: &Plan, serves: bool) {
         ));
         say("Writes are interrupted once, for as long as that server takes to restart: a few seconds.".to_owned());
     }
-    let habits = plan.server.habits.iter().filter(|_| !serves);
-    let local = habits.flat_map(|habits| &habits.local_accounts);
-    let local: Vec<String> = local.map(|name| format!("{name}@localhost")).collect();
-    if !local.is_empty() {
-        say(format!(
-            "{primary}: {} cannot log in at the address: make the same accounts for the applications' machines (@'%')",
-            local.join(", ")
-        ));
+    if !serves {
+        for_clients(wanted, plan).into_iter().for_each(say);
     }
-    for host in plan.other_replicas.iter().filter(|_| !serves) {
-        say(format!(
-            "{primary}: {host} replicates from it, and is no node: have it replicate from {} afterwards",
-            wanted.address
-        ));
+    say(reach(plan));
+    if !plan.encrypts {
+        say("Replication is NOT encrypted: the configuration of a server switches TLS off.".to_owned());
     }
-    if !plan.opens.is_empty() {
+    if wanted.sbd {
+        say(
+            "A machine that loses the majority of the nodes is reset by its watchdog, with all that runs there."
+                .to_owned(),
+        );
+    }
+    for (node, edit) in &plan.edits {
         say(format!(
-            "{}: port 3306 opens to every network: have a firewall close it to all but the nodes and the applications",
-            plan.opens.join(", ")
+            "{node}: the lines of {} in {} become comments",
+            wanted.address,
+            edit.path.display()
         ));
     }
     for node in &plan.keepalived {
@@ -83,8 +84,58 @@ pub(super) fn describe(wanted: &Wanted, plan: &Plan, serves: bool) {
     });
 }
 
+/// What changes for those who use the database today.
+fn for_clients(wanted: &Wanted, plan: &Plan) -> Vec<String> {
+    let (primary, address, mut lines) = (&plan.primary, wanted.address, Vec::new());
+    let Some(habits) = &plan.server.habits else {
+        return lines;
+    };
+    let sessions = habits
+        .sessions
+        .iter()
+        .map(|(host, accounts)| format!("{accounts} from {host}"));
+    let sessions = sessions.collect::<Vec<_>>().join("; ");
+    if !sessions.is_empty() {
+        lines.push(format!(
+            "{primary}: connected are {sessions}. Whoever writes must connect to {address} afterwards"
+        ));
+    }
+    let local: Vec<String> = habits
+        .local_accounts
+        .iter()
+        .map(|name| format!("{name}@localhost"))
+        .collect();
+    if !local.is_empty() {
+        lines.push(format!(
+            "{primary}: {} cannot log in at the address: make the same accounts for the applications' machines (@'%')",
+            local.join(", ")
+        ));
+    }
+    lines.extend(plan.other_replicas.iter().map(|host| {
+        format!("{primary}: {host} replicates from it, and is no node: have it replicate from {address} afterwards")
+    }));
+    lines
+}
+
+pub(super) fn reach(plan: &Plan) -> String {
+    let Some(filter) = &plan.filter else {
+        return "Port 3306 of all servers is open to every network; --client narrows that.".to_owned();
+    };
+    let clients = filter.clients.iter().map(|clients| match clients {
+        Clients::From(network) => format!(", {network}"),
+        Clients::At(ip) => format!(", whoever connects to {ip}"),
+    });
+    format!(
+        "Port 3306 is open to the nodes{} only; --client names others.",
+        clients.collect::<String>()
+    )
+}
+
 /// `former`: the address that the cluster has today.
-pub(super) fn remarks(former: Option<&str>, drill: Option<&Drill>) {
+pub(super) fn remarks(former: Option<&str>, drill: Option<&Drill>, fences: bool) {
+    if !fences {
+        screen::say_wrapped("  ", WITHOUT_DEVICE);
+    }
     if let Some(former) = former {
         screen::say_wrapped(
             "  ",
@@ -99,16 +150,8 @@ pub(super) fn remarks(former: Option<&str>, drill: Option<&Drill>) {
     }
 }
 
-/// What would be written, without secrets.
-pub(super) fn show_files(wanted: &Wanted, plan: &Plan, pacemaker: &str) {
-    let show = |name: &str, text: &str| screen::say(&format!("\n--- {name}\n{}", text.trim_end()));
-    let product = plan.server.product;
-    show(&product.settings_file().to_string_lossy(), &product.settings(1));
-    show(&prepare::refusal_of(product.unit()).to_string_lossy(), prepare::REFUSAL);
-    if !wanted.adopts {
-        let before = members::corosync().unwrap_or_default();
-        show(files::COROSYNC, &files::corosync(&before, &plan.members));
-    }
-    show("crm configure load update", pacemaker);
-    screen::say("");
+pub(super) fn failure(error: &Error) -> Health {
+    screen::say_painted(Colour::Red, &error.to_string());
+    screen::say("Once that is mended, the same command goes on from here.");
+    Health::Critical
 }

@@ -8,13 +8,13 @@ use crate::operator::trouble::Trouble;
 
 const MB: u64 = 1_000_000;
 /// Where the servers of all nodes listen.
-const PORT: u64 = 3306;
+pub(super) const PORT: u16 = 3306;
 
 pub(super) fn schemas(visit: &Visit) -> &[String] {
     visit.seen.server.as_ref().map_or(&[], |server| &server.schemas)
 }
 
-fn habits(visit: &Visit) -> Option<&Habits> {
+pub(super) fn habits(visit: &Visit) -> Option<&Habits> {
     visit.seen.server.as_ref()?.habits.as_ref()
 }
 
@@ -37,9 +37,8 @@ pub(super) fn replicates(replica: &Visit, other: &Visit) -> bool {
     works && follows(replica, other) && schemas(replica).iter().all(|schema| schemas(other).contains(schema))
 }
 
-/// Whether its server answers on every network already.
-pub(super) fn is_open(visit: &Visit) -> bool {
-    habits(visit).is_some_and(|habits| habits.is_open)
+pub(super) fn runs(visit: &Visit) -> bool {
+    visit.seen.server.as_ref().is_some_and(|server| server.running)
 }
 
 /// The hosts that replicate from that server, and are none of the nodes.

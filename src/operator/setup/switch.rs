@@ -14,26 +14,23 @@ const VENDORS: [(&str, &str, &str); 3] = [
 ];
 const BOARD: &str = "backend=ipmi ip=BOARD username=USER password_file=FILE";
 
-/// A sentence, and the arguments that it recommends.
-pub(super) fn suggestion(nodes: &[String]) -> Option<String> {
+/// A sentence, and the devices that it recommends, a line each.
+pub(super) fn suggestion(nodes: &[String]) -> String {
     let vendor = std::fs::read_to_string("/sys/class/dmi/id/sys_vendor").unwrap_or_default();
     suggest(vendor.trim(), Path::new("/dev/ipmi0").exists(), nodes)
 }
 
-fn suggest(vendor: &str, has_board: bool, nodes: &[String]) -> Option<String> {
-    let device = |options: &str, nodes: &str| format!("\n    --fence 'fence_baton {options} pcmk_host_list={nodes}'");
-    let (what, devices) = if has_board {
-        (
-            "has a management board",
-            nodes.iter().map(|node| device(BOARD, node)).collect(),
-        )
-    } else {
-        let (_, what, options) = VENDORS.iter().find(|(name, ..)| *name == vendor)?;
-        (*what, device(options, &nodes.join(",")))
+fn suggest(vendor: &str, has_board: bool, nodes: &[String]) -> String {
+    let device = |options: &str, nodes: &str| format!("\n    fence_baton {options} pcmk_host_list={nodes}");
+    let boards = || nodes.iter().map(|node| device(BOARD, node)).collect();
+    let (what, devices) = match VENDORS.iter().find(|(name, ..)| *name == vendor) {
+        _ if has_board => ("has a management board", boards()),
+        Some((_, what, options)) => (*what, device(options, &nodes.join(","))),
+        None => ("shows no device. Any fence_* agent will do", boards()),
     };
-    Some(format!(
-        "This machine {what}. To use that, repeat the command with{devices}"
-    ))
+    format!(
+        "A lost machine must be switched off before another one takes over (fencing).\nThis one {what}. For example:{devices}"
+    )
 }
 
 #[cfg(test)]
@@ -44,10 +41,15 @@ mod tests {
     #[test]
     fn what_is_suggested_is_a_device_for_every_node() {
         let nodes = ["web1", "web2"].map(str::to_owned);
-        for (vendor, has_board, count) in [("Dell Inc.", true, 2), ("Hetzner", false, 1), ("QEMU", false, 1)] {
-            let text = suggest(vendor, has_board, &nodes).unwrap();
-            let quoted = text.lines().skip(1).filter_map(|line| line.split('\'').nth(1));
-            let devices: Vec<Device> = quoted.map(|text| Device::parse(text).unwrap()).collect();
+        for (vendor, has_board, count) in [
+            ("Dell Inc.", true, 2),
+            ("Hetzner", false, 1),
+            ("QEMU", false, 1),
+            ("", false, 2),
+        ] {
+            let text = suggest(vendor, has_board, &nodes);
+
+            let devices: Vec<Device> = text.lines().skip(2).map(|text| Device::parse(text).unwrap()).collect();
             assert_eq!(devices.len(), count, "{text}");
             assert!(
                 nodes
@@ -55,6 +57,5 @@ mod tests {
                     .all(|node| devices.iter().any(|device| device.is_for(node)))
             );
         }
-        assert_eq!(suggest("Dell Inc.", false, &nodes), None);
     }
 }

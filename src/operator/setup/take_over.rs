@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::change::Change;
 use super::prepare::{self, systemctl};
 use crate::error::{Error, Result};
 use crate::mysql::adopt;
@@ -48,8 +49,7 @@ pub(super) fn take_over(former: &Former, configuration: &str) -> Result<()> {
             return Err(failure(&error, &former.units.join(" and "), give_back(former)));
         }
     }
-    with_units("disable", former)?;
-    prepare::forbid(&former.units)
+    prepare::retire(&former.units).iter().try_for_each(Change::carry_out)
 }
 
 /// `former`: what served the database before.

@@ -6,8 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::QUICK;
 use super::adoption::{self, Exchange};
+use super::change::Change;
+use super::firewall::{self, Round};
 use super::look::{self, Question};
-use super::prepare::{self, Preparation, Room};
+use super::prepare;
 use super::release::{self, Release};
 use super::take_over::{self, Former};
 use crate::error::{Error, Result};
@@ -18,14 +20,8 @@ use crate::operator::site::Site;
 #[derive(Serialize, Deserialize)]
 pub(super) enum Task {
     Look(Question),
-    /// Installs this program and packages, and starts nothing.
-    Install(Vec<String>),
-    /// Writes all that the cluster and the server need.
-    Prepare(Preparation),
-    /// Starts the cluster, now and at each boot.
-    Start,
-    /// Ends the server of the distribution, and makes room for a copy.
-    MakeRoom(Room),
+    Knock(Round),
+    Change(Vec<Change>),
     /// Stops the server of the distribution, and has the cluster serve the same data. If that fails, the former serves again.
     TakeOver {
         former: Former,
@@ -34,8 +30,6 @@ pub(super) enum Task {
     },
     /// The same where another agent of the cluster serves the data.
     Adopt(Exchange),
-    /// Tells the cluster which nodes belong to it: a corosync.conf.
-    Members(String),
     /// Leaves the cluster.
     Leave,
     /// Goes on without the cluster.
@@ -57,13 +51,10 @@ pub(super) fn main() -> Result<()> {
 fn carry_out(task: Task) -> Result<String> {
     match task {
         Task::Look(question) => return crate::operator::shown(&look::look(&question)?),
-        Task::Install(packages) => prepare::install(&packages)?,
-        Task::Prepare(preparation) => prepare::prepare(&preparation)?,
-        Task::Start => prepare::start_cluster()?,
-        Task::MakeRoom(room) => prepare::make_room(&room)?,
+        Task::Knock(round) => return crate::operator::shown(&firewall::play(&round)),
+        Task::Change(changes) => changes.iter().try_for_each(Change::carry_out)?,
         Task::TakeOver { former, configuration } => take_over::take_over(&former, &configuration)?,
         Task::Adopt(exchange) => adoption::exchange(&exchange)?,
-        Task::Members(corosync) => prepare::write_members(&corosync)?,
         Task::Leave => prepare::leave()?,
         Task::Release(release) => release::release(&release)?,
         Task::Accounts => {

@@ -4,11 +4,12 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use super::files::Device;
-use super::join;
 use super::look::{Question, Seen};
 use super::node::Node;
-use super::plan::{Visit, Wanted};
+use super::plan::{self, Plan, Visit, Wanted};
 use super::task::Task;
+use super::{firewall, join, questions, source};
+use crate::error::Error;
 use crate::operator::at_once;
 use crate::operator::trouble::Trouble;
 use crate::sys::deadline::Deadline;
@@ -16,23 +17,38 @@ use crate::sys::{clock, resolve};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// The nodes, and what each of them told; or why some cannot be asked.
-pub(super) fn all(
-    wanted: &Wanted,
-    devices: &[Device],
-    own_name: &str,
-) -> Result<(Vec<Node>, Vec<Visit>), Vec<Trouble>> {
-    let question = Question {
-        nodes: wanted.nodes.clone(),
-        address: wanted.address,
-        agents: devices.iter().map(|device| device.agent.clone()).collect(),
-    };
-    let nodes = reach(&wanted.nodes, own_name)?;
-    let (visits, troubles) = apart(at_once(&nodes, |node| visit(node, &question)));
-    if troubles.is_empty() {
-        Ok((nodes, visits))
-    } else {
-        Err(troubles)
+pub(super) struct Survey<'a> {
+    pub(super) nodes: &'a [Node],
+    /// The primary, where an earlier run came that far.
+    pub(super) serving: Option<&'a str>,
+    /// Somebody answers at the floating address.
+    pub(super) taken: bool,
+    /// Somebody answers questions.
+    pub(super) asks: bool,
+}
+
+impl Survey<'_> {
+    /// What will be done, or all that is in the way.
+    pub(super) fn plan(&self, wanted: &mut Wanted, devices: &[Device]) -> Result<Plan, Vec<Trouble>> {
+        let failed = |error: Error| vec![Trouble::everywhere(error.to_string(), None)];
+        let question = Question {
+            nodes: wanted.nodes.clone(),
+            address: wanted.address,
+            agents: devices.iter().map(|device| device.agent.clone()).collect(),
+        };
+        let (visits, troubles) = apart(at_once(self.nodes, |node| visit(node, &question)));
+        if !troubles.is_empty() {
+            return Err(troubles);
+        }
+        if let Some(rivalry) = source::rivalry(wanted, &visits, self.serving).filter(|_| self.asks) {
+            wanted.data_from = questions::whose_data(&rivalry, wanted).map_err(failed)?;
+        }
+        let plan = plan::plan(wanted, &visits, self.serving, self.taken)?;
+        if visits.iter().all(|visit| visit.seen.in_cluster) {
+            return Ok(plan);
+        }
+        let closed = firewall::closed(wanted, self.nodes, &plan.members).map_err(failed)?;
+        if closed.is_empty() { Ok(plan) } else { Err(closed) }
     }
 }
 

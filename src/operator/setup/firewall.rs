@@ -1,0 +1,141 @@
+//! Whether the nodes reach each other at the cluster's ports, before anything listens there: for a moment all of them answer at
+//! those ports, and knock at each other's.
+
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::files::Member;
+use super::node::Node;
+use super::plan::Wanted;
+use super::task::Task;
+use super::{QUICK, servers};
+use crate::error::Result;
+use crate::operator::at_once;
+use crate::operator::trouble::Trouble;
+use crate::sys::deadline::Deadline;
+use crate::sys::meeting;
+
+/// The only one of UDP.
+const COROSYNC: u16 = 5405;
+const PORTS: [u16; 3] = [COROSYNC, servers::PORT, meeting::PORT];
+/// The nodes do not begin at the same moment. What stays silent in a short round gets a long one.
+const ROUNDS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(10)];
+const STEP: Duration = Duration::from_millis(100);
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Round {
+    own: IpAddr,
+    others: Vec<SocketAddr>,
+    duration: Duration,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Report {
+    /// The ports that were free, so that this node answered there.
+    answered: Vec<u16>,
+    /// Where it got no answer, and whether that may only mean that nobody answers there.
+    silent: Vec<(SocketAddr, bool)>,
+}
+
+/// The ports that are closed. `members` are `nodes`, in the same order.
+pub(super) fn closed(wanted: &Wanted, nodes: &[Node], members: &[Member]) -> Result<Vec<Trouble>> {
+    let all: Vec<(&Node, &Member)> = nodes.iter().zip(members).collect();
+    let mut found = Vec::new();
+    for duration in ROUNDS {
+        let reports = at_once(&all, |(node, member)| {
+            let round = Round {
+                own: member.address,
+                others: needed(wanted, member, members),
+                duration,
+            };
+            node.ask(&Task::Knock(round), QUICK + duration)
+        });
+        found = judge(members, &reports.into_iter().collect::<Result<Vec<Report>>>()?);
+        if found.is_empty() {
+            break;
+        }
+    }
+    Ok(found)
+}
+
+fn needed(wanted: &Wanted, from: &Member, members: &[Member]) -> Vec<SocketAddr> {
+    let others = members.iter().filter(|to| *to != from);
+    let ways = others.flat_map(|to| PORTS.map(|port| (to, port)));
+    let needed = ways.filter(|(to, port)| match *port {
+        COROSYNC => !wanted.adopts,
+        _ => !wanted.only_votes(&from.name) && !wanted.only_votes(&to.name),
+    });
+    needed.map(|(to, port)| SocketAddr::new(to.address, port)).collect()
+}
+
+fn judge(members: &[Member], reports: &[Report]) -> Vec<Trouble> {
+    let all = || members.iter().zip(reports);
+    let pairs = all().flat_map(|from| all().map(move |to| (from, to)));
+    let troubles = pairs.filter_map(|((from, knocked), (to, listened))| {
+        let silent = knocked.silent.iter().filter(|(place, _)| place.ip() == to.address);
+        let closed = silent.filter(|(place, is_unsure)| !is_unsure || listened.answered.contains(&place.port()));
+        let closed = closed.map(|(place, _)| match place.port() {
+            COROSYNC => format!("UDP {COROSYNC}"),
+            port => format!("TCP {port}"),
+        });
+        let closed = closed.collect::<Vec<_>>().join(", ");
+        let text = format!(
+            "{} does not reach it at {closed}: a firewall must let that pass",
+            from.name
+        );
+        let next = format!("ufw allow from {}     # on {}, or the like", from.address, to.name);
+        (!closed.is_empty()).then(|| Trouble::on(&to.name, text, Some(next)))
+    });
+    troubles.collect()
+}
+
+/// This node's part. The port of the database is left alone: a server may be about to start.
+pub(super) fn play(round: &Round) -> Report {
+    let deadline = Deadline::after(round.duration);
+    let tcp = TcpListener::bind((round.own, meeting::PORT)).ok();
+    let udp = UdpSocket::bind((round.own, COROSYNC)).ok();
+    let udp = udp.filter(|udp| udp.set_read_timeout(Some(STEP)).is_ok());
+    let silent = std::thread::scope(|scope| {
+        scope.spawn(|| echo(udp.as_ref(), deadline));
+        at_once(&round.others, |place| {
+            Some((*place, silence(round.own, *place, deadline)?))
+        })
+    });
+    let answered = [tcp.map(|_| meeting::PORT), udp.map(|_| COROSYNC)];
+    Report {
+        answered: answered.into_iter().flatten().collect(),
+        silent: silent.into_iter().flatten().collect(),
+    }
+}
+
+/// Only to what is empty: the rest comes from a corosync.
+fn echo(udp: Option<&UdpSocket>, deadline: Deadline) {
+    while !deadline.expired() {
+        match udp.map(|udp| (udp, udp.recv_from(&mut [0]))) {
+            Some((udp, Ok((0, from)))) => drop(udp.send_to(&[], from)),
+            Some(_) => {}
+            None => deadline.pause(STEP),
+        }
+    }
+}
+
+/// None: somebody has answered. Else whether a machine without a firewall could be as silent.
+fn silence(own: IpAddr, place: SocketAddr, deadline: Deadline) -> Option<bool> {
+    let is_udp = place.port() == COROSYNC;
+    let mut is_unsure = is_udp;
+    while !deadline.expired() {
+        let knocked = match is_udp {
+            true => UdpSocket::bind((own, 0)).and_then(|udp| {
+                udp.set_read_timeout(Some(STEP * 5))?;
+                udp.send_to(&[], place).and_then(|_| udp.recv(&mut [0])).map(drop)
+            }),
+            false => TcpStream::connect_timeout(&place, STEP * 5).map(drop),
+        };
+        is_unsure |= knocked.err()?.kind() == ErrorKind::ConnectionRefused;
+        deadline.pause(STEP);
+    }
+    Some(is_unsure)
+}
