@@ -1,9 +1,9 @@
 //! Whether the floating address can go where the primary is. It may be live on the node that has the data, and stays there then.
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use super::files::Member;
-use super::interfaces::Edit;
 use super::network::Network;
 use super::plan::{Visit, Wanted};
 use crate::operator::trouble::Trouble;
@@ -31,14 +31,14 @@ pub(super) fn near(wanted: &Wanted, visit: &Visit) -> Option<Trouble> {
     is_far.then(|| Trouble::on(&visit.node, text, Some("ip address".to_owned())))
 }
 
-pub(super) fn edits(visit: &Visit) -> impl Iterator<Item = (String, Edit)> {
+pub(super) fn edits(visit: &Visit) -> impl Iterator<Item = (String, PathBuf)> {
     let places = visit.seen.address_in.iter();
-    places.filter_map(|(_, edit)| Some((visit.node.clone(), edit.clone()?)))
+    places.map(|(place, _)| (visit.node.clone(), place.path.clone()))
 }
 
 /// Two nodes would have the address after a boot.
 pub(super) fn configured(wanted: &Wanted, visit: &Visit) -> Option<Trouble> {
-    let (place, _) = visit.seen.address_in.iter().find(|(_, edit)| edit.is_none())?;
+    let (place, _) = visit.seen.address_in.iter().find(|(_, can_end)| !can_end)?;
     let text = format!(
         "{}, line {}, gives {} to this machine at each boot, also when another one is primary. Delete it there, and only \
          there: it stays in use meanwhile",

@@ -1,12 +1,13 @@
 //! What `baton setup` changes on a node, as data: `--dry-run` prints the very values that are carried out.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::files::{COROSYNC, database};
 use super::node::INSTALLED;
-use super::prepare;
+use super::{interfaces, prepare};
 use crate::error::Result;
 use crate::mysql::adopt;
 use crate::sys::clock;
@@ -29,6 +30,7 @@ pub(super) enum Change {
     Members(String),
     KeepData,
     AwaitData,
+    ReleaseAddress(IpAddr, PathBuf),
 }
 
 impl Change {
@@ -50,6 +52,7 @@ impl Change {
             Change::Run(words) => prepare::run(words),
             Change::EndOtherCluster => prepare::end_other_cluster(),
             Change::Members(corosync) => prepare::write_members(corosync),
+            Change::ReleaseAddress(address, path) => interfaces::release(*address, path),
             Change::KeepData => adopt::keep_data(&database(), &clock::host_name()),
             Change::AwaitData => adopt::await_data(&database(), &clock::host_name()),
         }
@@ -76,6 +79,9 @@ impl Change {
                 prepare::CIB
             ),
             Change::Members(corosync) => file(Path::new(COROSYNC), corosync) + "\ncorosync-cfgtool -R    # if it runs",
+            Change::ReleaseAddress(address, path) => {
+                format!("# {}: the lines of {address} become comments", path.display())
+            }
             Change::KeepData => "# The data move to .baton/before-setup-* in their directory.".to_owned(),
             Change::AwaitData => "# A mark in the data directory: no server starts before the copy.".to_owned(),
         }

@@ -39,12 +39,18 @@ pub(super) struct Filter {
 impl Filter {
     /// None: the port is open to everybody, and stays so. Who is connected at this moment does not tell who will be at night.
     pub(super) fn of(wanted: &Wanted, visits: &[Visit], source: &Visit) -> Option<Filter> {
-        let clients = match (&wanted.clients[..], &source.seen.clients) {
+        let mut clients = match (&wanted.clients[..], &source.seen.clients) {
             ([], Some(earlier)) => earlier.clone(),
             ([], None) => today(source)?,
             (named, None) if named == Network::ALL => return None,
             (named, _) => named.iter().copied().map(Clients::From).collect(),
         };
+        // They move to the floating address, and may come through a router.
+        let (address, length) = (wanted.address, wanted.prefix);
+        let is_beside = |clients: &Clients| matches!(clients, Clients::At(ip) if Network { address, length }.has(*ip));
+        if clients.iter().any(is_beside) && !clients.contains(&Clients::At(address)) {
+            clients.push(Clients::At(address));
+        }
         let own = visits.iter().flat_map(|visit| &visit.seen.networks).map(|(ip, _)| ip);
         let known = visits.iter().flat_map(|visit| visit.seen.peers.values());
         let nodes = own.chain(known).chain([&wanted.address]).filter(|ip| !ip.is_loopback());
@@ -54,10 +60,13 @@ impl Filter {
         })
     }
 
-    /// Somebody is connected whom `--client` does not name.
+    /// Somebody is connected whom this does not let in.
     pub(super) fn locks_out(&self, visit: &Visit) -> Option<Trouble> {
         let admits = |ip: &IpAddr| {
-            let has = |clients: &Clients| !matches!(clients, Clients::From(network) if !network.has(*ip));
+            let has = |clients: &Clients| match clients {
+                Clients::From(network) => network.has(*ip),
+                Clients::At(address) => visit.seen.networks.iter().any(|(own, _)| own == address),
+            };
             ip.is_loopback() || self.nodes.contains(ip) || self.clients.iter().any(has)
         };
         let ip = visit.seen.connected.iter().find(|ip| !admits(ip))?;
@@ -115,4 +124,29 @@ pub(super) fn read(rules: &str) -> Vec<Clients> {
         _ => None,
     };
     rules.lines().filter_map(clients).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mysql::adopt::Habits;
+    use crate::operator::setup::plan::tests::{ip, visits, wanted};
+
+    #[test]
+    fn whoever_reaches_the_server_today_reaches_the_floating_address() {
+        let mut visits = visits();
+        assert_eq!(Filter::of(&wanted(), &visits, &visits[0]), None);
+        visits[0].seen.server.as_mut().unwrap().habits = Some(Habits {
+            bound: Some(vec![ip(11)]),
+            ..Habits::default()
+        });
+        let filter = Filter::of(&wanted(), &visits, &visits[0]).unwrap();
+        let near = Clients::From(Network::parse("192.0.2.0/24").unwrap());
+        assert_eq!(read(&filter.rules()), [near, Clients::At(ip(11)), Clients::At(ip(100))]);
+        let locked_out = visits.map(|mut visit| {
+            visit.seen.connected = vec![[198, 51, 100, 7].into()];
+            filter.locks_out(&visit).is_some()
+        });
+        assert_eq!(locked_out, [false, true]);
+    }
 }

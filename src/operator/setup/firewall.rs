@@ -1,6 +1,7 @@
-//! Whether the nodes reach each other at the cluster's ports, before anything listens there: for a moment all of them answer at
+//! Whether the nodes reach each other at the cluster's ports, before anything listens there: for a moment all of them listen at
 //! those ports, and knock at each other's.
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::time::Duration;
@@ -34,10 +35,21 @@ pub(super) struct Round {
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Report {
-    /// The ports that were free, so that this node answered there.
-    answered: Vec<u16>,
-    /// Where it got no answer, and whether that may only mean that nobody answers there.
-    silent: Vec<(SocketAddr, bool)>,
+    /// The ports that were free, so that this node listened there.
+    listened: Vec<u16>,
+    /// Whose datagrams have arrived.
+    heard: BTreeSet<IpAddr>,
+    knocks: Vec<(SocketAddr, Knock)>,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Knock {
+    Accepted,
+    /// By a firewall, or since nobody listens.
+    Refused,
+    Lost,
+    /// A datagram. The other side knows more.
+    Sent,
 }
 
 /// The ports that are closed. `members` are `nodes`, in the same order.
@@ -74,9 +86,14 @@ fn needed(wanted: &Wanted, from: &Member, members: &[Member]) -> Vec<SocketAddr>
 fn judge(members: &[Member], reports: &[Report]) -> Vec<Trouble> {
     let all = || members.iter().zip(reports);
     let pairs = all().flat_map(|from| all().map(move |to| (from, to)));
-    let troubles = pairs.filter_map(|((from, knocked), (to, listened))| {
-        let silent = knocked.silent.iter().filter(|(place, _)| place.ip() == to.address);
-        let closed = silent.filter(|(place, is_unsure)| !is_unsure || listened.answered.contains(&place.port()));
+    let troubles = pairs.filter_map(|((from, here), (to, there))| {
+        let knocks = here.knocks.iter().filter(|(place, _)| place.ip() == to.address);
+        let closed = knocks.filter(|(place, knock)| match knock {
+            Knock::Accepted => false,
+            Knock::Lost => true,
+            Knock::Sent if there.heard.contains(&from.address) => false,
+            Knock::Sent | Knock::Refused => there.listened.contains(&place.port()),
+        });
         let closed = closed.map(|(place, _)| match place.port() {
             COROSYNC => format!("UDP {COROSYNC}"),
             port => format!("TCP {port}"),
@@ -98,44 +115,41 @@ pub(super) fn play(round: &Round) -> Report {
     let tcp = TcpListener::bind((round.own, meeting::PORT)).ok();
     let udp = UdpSocket::bind((round.own, COROSYNC)).ok();
     let udp = udp.filter(|udp| udp.set_read_timeout(Some(STEP)).is_ok());
-    let silent = std::thread::scope(|scope| {
-        scope.spawn(|| echo(udp.as_ref(), deadline));
-        at_once(&round.others, |place| {
-            Some((*place, silence(round.own, *place, deadline)?))
-        })
+    let mut heard = BTreeSet::new();
+    let knocks = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            while !deadline.expired() {
+                match &udp {
+                    Some(udp) => heard.extend(udp.recv_from(&mut [0]).map(|(_, from)| from.ip())),
+                    None => deadline.pause(STEP),
+                }
+            }
+        });
+        at_once(&round.others, |place| (*place, knock(round.own, *place, deadline)))
     });
-    let answered = [tcp.map(|_| meeting::PORT), udp.map(|_| COROSYNC)];
+    let listened = [tcp.map(|_| meeting::PORT), udp.map(|_| COROSYNC)];
     Report {
-        answered: answered.into_iter().flatten().collect(),
-        silent: silent.into_iter().flatten().collect(),
+        listened: listened.into_iter().flatten().collect(),
+        heard,
+        knocks,
     }
 }
 
-/// Only to what is empty: the rest comes from a corosync.
-fn echo(udp: Option<&UdpSocket>, deadline: Deadline) {
+fn knock(own: IpAddr, place: SocketAddr, deadline: Deadline) -> Knock {
+    let mut best = Knock::Lost;
     while !deadline.expired() {
-        match udp.map(|udp| (udp, udp.recv_from(&mut [0]))) {
-            Some((udp, Ok((0, from)))) => drop(udp.send_to(&[], from)),
-            Some(_) => {}
-            None => deadline.pause(STEP),
+        if place.port() == COROSYNC {
+            // What this machine's own firewall refuses does not arrive either.
+            let _ = UdpSocket::bind((own, 0)).and_then(|udp| udp.send_to(&[0], place));
+            best = Knock::Sent;
+        } else {
+            match TcpStream::connect_timeout(&place, STEP * 5).map_err(|error| error.kind()) {
+                Ok(_) => return Knock::Accepted,
+                Err(ErrorKind::ConnectionRefused) => best = Knock::Refused,
+                Err(_) => {}
+            }
         }
-    }
-}
-
-/// None: somebody has answered. Else whether a machine without a firewall could be as silent.
-fn silence(own: IpAddr, place: SocketAddr, deadline: Deadline) -> Option<bool> {
-    let is_udp = place.port() == COROSYNC;
-    let mut is_unsure = is_udp;
-    while !deadline.expired() {
-        let knocked = match is_udp {
-            true => UdpSocket::bind((own, 0)).and_then(|udp| {
-                udp.set_read_timeout(Some(STEP * 5))?;
-                udp.send_to(&[], place).and_then(|_| udp.recv(&mut [0])).map(drop)
-            }),
-            false => TcpStream::connect_timeout(&place, STEP * 5).map(drop),
-        };
-        is_unsure |= knocked.err()?.kind() == ErrorKind::ConnectionRefused;
         deadline.pause(STEP);
     }
-    Some(is_unsure)
+    best
 }

@@ -4,36 +4,34 @@
 
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::Path;
 
-use serde::{Deserialize, Serialize};
-
-use crate::operator::configured::{self, Place};
+use super::prepare;
+use crate::error::{Error, Result};
+use crate::operator::configured;
 
 const MARK: &str = "# The cluster moves this address (baton setup): ";
 /// What ends the options of an interface.
 const STANZAS: [&str; 7] = ["iface", "auto", "allow-", "source", "mapping", "rename", "no-"];
 
-/// A file as it is to be.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Edit {
-    pub(super) path: PathBuf,
-    pub(super) text: String,
-}
-
-/// None: a person has to do it.
-pub(super) fn edit(address: IpAddr, place: &Place) -> Option<Edit> {
-    let path = place.path.clone();
+/// The file as it is to be; none: a person has to do it.
+pub(super) fn edited(address: IpAddr, path: &Path) -> Option<String> {
     // One that not everybody may read has a secret, and a link leads to what another program writes.
     let is_plain = path
         .symlink_metadata()
         .is_ok_and(|file| file.mode() == libc::S_IFREG | 0o644);
     let is_ours = is_plain && path.starts_with("/etc/network");
-    let text = std::fs::read_to_string(&path).ok().filter(|_| is_ours)?;
-    Some(Edit {
-        text: without(address, &text)?,
-        path,
-    })
+    without(address, &std::fs::read_to_string(path).ok().filter(|_| is_ours)?)
+}
+
+pub(super) fn release(address: IpAddr, path: &Path) -> Result<()> {
+    let changed = || {
+        Error::State(format!(
+            "{} has changed: take {address} out of it by hand",
+            path.display()
+        ))
+    };
+    prepare::write(path, edited(address, path).ok_or_else(changed)?.as_bytes(), 0o644)
 }
 
 fn without(address: IpAddr, text: &str) -> Option<String> {

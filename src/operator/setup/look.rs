@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::filter::{self, Clients};
-use super::interfaces::{self, Edit};
+use super::interfaces;
 use super::packages::{self, Packages};
 use super::sbd::{self, Watchdog};
 use super::{files, node};
@@ -52,8 +52,8 @@ pub(super) struct Seen {
     pub(super) peers: BTreeMap<String, IpAddr>,
     /// Its addresses in the family of the floating one, each with the length of its network.
     pub(super) networks: Vec<(IpAddr, u8)>,
-    /// What gives the floating address to this machine at each boot, and how that would end.
-    pub(super) address_in: Vec<(Place, Option<Edit>)>,
+    /// What gives the floating address to this machine at each boot, and whether `interfaces.rs` can end that.
+    pub(super) address_in: Vec<(Place, bool)>,
     /// Whom an earlier run has let in to the database; none: it has made no filter.
     pub(super) clients: Option<Vec<Clients>>,
     /// Who has a connection to it.
@@ -98,7 +98,12 @@ pub(super) fn look(question: &Question) -> Result<Seen> {
         peers: nodes.filter_map(find).collect(),
         networks: floating_ip::present(question.address)?,
         address_in: at_boot
-            .map(|place| (place.clone(), interfaces::edit(question.address, &place)))
+            .map(|place| {
+                (
+                    place.clone(),
+                    interfaces::edited(question.address, &place.path).is_some(),
+                )
+            })
             .collect(),
         clients: sys::files::read(Path::new(filter::RULES))?
             .map(|rules| filter::read(&String::from_utf8_lossy(&rules))),

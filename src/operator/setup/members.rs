@@ -121,9 +121,11 @@ pub(in crate::operator) fn remove(site: &mut Site, node: Option<&str>, yes: bool
         return Err(Error::State(format!("type this on a node that stays, not on {node}")));
     }
     members.retain(|member| member.name != node);
-    if site.has_watchdogs() && members.len() < sbd::LEAST_NODES {
-        let text = "watchdogs fence this cluster, and two nodes have no majority: `baton add` another one first, or \
-                    `baton remove --all`";
+    // For a moment, the vote of the one that leaves is still expected.
+    let present = members.iter().filter(|member| site.is_ready(&member.name)).count();
+    if site.has_watchdogs() && (present < sbd::LEAST_NODES || present * 2 <= nodes.len()) {
+        let text = "watchdogs fence this cluster, and too few nodes would be left to have a majority: start or `baton add` \
+                    another one first, or `baton remove --all`";
         return Err(Error::State(text.to_owned()));
     }
     let leaving = site.status()?.node(node);

@@ -1,10 +1,10 @@
 //! What `baton setup` will do, or everything that is in its way, each with its cure.
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use super::files::{FORGET_CLUSTER, Member, OWN_CLUSTER};
 use super::filter::{self, Filter};
-use super::interfaces::Edit;
 use super::look::Seen;
 use super::network::Network;
 use super::sbd::{self, Watchdog};
@@ -75,8 +75,8 @@ pub(super) struct Plan {
     pub(super) encrypts: bool,
     /// Nodes on which SBD does not run yet, and is to.
     pub(super) new_watchdogs: Vec<String>,
-    /// The files that give a node the floating address at each boot, without that.
-    pub(super) edits: Vec<(String, Edit)>,
+    /// The files that give a node the floating address at each boot.
+    pub(super) edits: Vec<(String, PathBuf)>,
     /// Hosts that replicate from the primary, and are no nodes.
     pub(super) other_replicas: Vec<String>,
     /// The primary has the floating address already, and nothing but the cluster would bring it back.
@@ -120,7 +120,7 @@ pub(super) fn plan(
             found.extend(servers::outsider(visits, visit, server));
             found.extend(servers::stopped(visit, server).filter(|_| serving.is_none()));
             let is_used = serving.is_none() || taken;
-            found.extend(address::live(wanted, visits, &members, &visit.node).filter(|_| is_used));
+            found.extend(address::live(wanted, all, &members, &visit.node).filter(|_| is_used));
             let filter = Filter::of(wanted, all, visit);
             found.extend(visits.iter().filter_map(|visit| filter.as_ref()?.locks_out(visit)));
             Some((visit, server, copies, filter))
@@ -298,4 +298,4 @@ fn members(wanted: &Wanted, visits: &[Visit], found: &mut Vec<Trouble>) -> Vec<M
 
 #[cfg(test)]
 #[path = "plan_tests.rs"]
-mod tests;
+pub(super) mod tests;

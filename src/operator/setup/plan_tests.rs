@@ -6,11 +6,11 @@ use crate::operator::setup::packages::Packages;
 const MB: u64 = 1_000_000;
 const WEB: [&str; 2] = ["web1", "web2"];
 
-fn ip(last: u8) -> IpAddr {
+pub(in crate::operator::setup) fn ip(last: u8) -> IpAddr {
     IpAddr::from([192, 0, 2, last])
 }
 
-fn wanted() -> Wanted {
+pub(in crate::operator::setup) fn wanted() -> Wanted {
     Wanted {
         nodes: WEB.map(str::to_owned).to_vec(),
         address: ip(100),
@@ -50,7 +50,7 @@ fn server(schemas: &[&str]) -> Installed {
 }
 
 /// Two servers in order; only the first one has data.
-fn visits() -> [Visit; 2] {
+pub(in crate::operator::setup) fn visits() -> [Visit; 2] {
     [1, 2].map(|number: u8| Visit {
         node: format!("web{number}"),
         seen: Seen {
@@ -299,7 +299,7 @@ fn an_address_that_is_in_use_stays_where_the_data_are() {
         path: "/etc/network/interfaces".into(),
         line: 7,
     };
-    visits[1].seen.address_in = vec![(place, None)];
+    visits[1].seen.address_in = vec![(place, false)];
     assert!(refused(&visits, true).contains("editor +7 /etc/network/interfaces"));
     visits[1].seen.address_in.clear();
     visits[0].seen.keepalived = true;

@@ -10,7 +10,7 @@ use super::node::Node;
 use super::prepare::{self, systemctl};
 use super::take_over::{self, Former};
 use super::task::Task;
-use super::{filter, members, on_all};
+use super::{filter, members, on_all, sbd};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::adopt;
@@ -106,11 +106,12 @@ pub(super) fn all(site: &mut Site, yes: bool) -> Result<Health> {
 /// Has the others leave, one after the other. `release`: what a server does for that.
 fn dismiss(site: &mut Site, mut members: Vec<Member>, others: &[String], release: &Task) -> Result<()> {
     let (servers, mut nodes) = (site.nodes(), members::reach(site, &members)?);
-    // A watchdog resets one of two nodes when the other one leaves, and one without quorum unless that is ignored. That is safe
-    // where nobody else could be promoted.
-    let has_watchdogs = site.has_watchdogs();
+    // A watchdog resets one of two nodes when the other one leaves, and one without quorum unless that is ignored. From then on
+    // a lost node must not count as reset: this may be interrupted, and the cluster kept.
+    let has_watchdogs = sbd::watchdog() == sbd::Watchdog::Armed;
     if has_watchdogs {
         others.iter().try_for_each(|name| pause::pause_now(site, name))?;
+        site.change("crm_attribute", &["--name", "stonith-watchdog-timeout", "--delete"])?;
         site.change("crm_attribute", &["--name", "no-quorum-policy", "--update", "ignore"])?;
     }
     for name in others {

@@ -56,11 +56,11 @@ pub(super) fn describe(wanted: &Wanted, plan: &Plan, serves: bool) {
                 .to_owned(),
         );
     }
-    for (node, edit) in &plan.edits {
+    for (node, path) in &plan.edits {
         say(format!(
             "{node}: the lines of {} in {} become comments",
             wanted.address,
-            edit.path.display()
+            path.display()
         ));
     }
     for node in &plan.keepalived {

@@ -97,7 +97,9 @@ impl<'a> Steps<'a> {
     /// Not before the cluster has the address: until then, a boot must bring it back.
     pub(super) fn release_address(&self, node: &String) -> Vec<Change> {
         let edits = self.plan.edits.iter().filter(|(name, _)| name == node);
-        edits.map(|(_, edit)| Change::write(&edit.path, &edit.text)).collect()
+        edits
+            .map(|(_, path)| Change::ReleaseAddress(self.wanted.address, path.clone()))
+            .collect()
     }
 
     /// What serves the database on a node before the cluster does.
