@@ -86,9 +86,10 @@ fn what_is_left_open_is_asked_and_the_port_stays_closed_to_others() {
     nodes.sh("n2", "mariadb --execute 'CREATE DATABASE blog'").expect(0);
     let short = format!("baton setup n1 n2 --address {ADDRESS}/24");
     let device = |node| format!("fence_baton backend=docker pcmk_host_map={node}:{NAME}-{node}");
-    let answers = ["n7", "n1", "ipmi", &device("n1"), &device("n2"), "y", "n"].join("\n");
+    // The no to the drill is repeated: ssh swallows what is typed during the copy.
+    let answers = ["n7", "n1", "ipmi", &device("n1"), &device("n2"), "y"].join("\n");
     let told = nodes.type_there(&format!(
-        "echo '{answers}' | script --quiet --return --command '{short}' /dev/null"
+        "(echo '{answers}'; while sleep 1; do echo n; done) | script --quiet --return --command '{short}' /dev/null"
     ));
     eprintln!("{told}");
     nodes.type_there("crm_resource --list | grep fence-n2 && ssh n2 'ls -d /var/lib/mysql/.baton/before-setup-*/blog'");
