@@ -4,6 +4,8 @@
 //! In a process of its own, because it may take longer than a start: the server works meanwhile, but runs no events.
 
 use std::fs::File;
+use std::io::ErrorKind;
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -21,6 +23,7 @@ const APPLET: &str = "mysql";
 const PROGRAM: &str = "mariadb-upgrade";
 /// Where that program notes the version of the tables. The second name is that of MariaDB before 11.
 const NOTES: [&str; 2] = ["mariadb_upgrade_info", "mysql_upgrade_info"];
+const LONGEST_NOTE: u64 = 256;
 const LIMIT: Duration = Duration::from_secs(3600);
 
 /// Begins the upgrade if the system tables are not those of this version.
@@ -28,7 +31,7 @@ const LIMIT: Duration = Duration::from_secs(3600);
 /// # Errors
 /// When it cannot begin.
 pub(crate) fn launch(config: &Config, version: &str) -> Result<()> {
-    if !version.contains("MariaDB") || is_noted(config, version)? {
+    if !version.contains("MariaDB") || is_noted(&config.datadir, version)? {
         return Ok(());
     }
     log::info(&format!(
@@ -39,11 +42,12 @@ pub(crate) fn launch(config: &Config, version: &str) -> Result<()> {
     command::respawn(APPLET, &[ACTION.to_owned()], nowhere.into())
 }
 
-fn is_noted(config: &Config, version: &str) -> Result<bool> {
-    for name in NOTES {
-        if let Some(noted) = files::read(&config.datadir.join(name))? {
-            let noted = String::from_utf8_lossy(&noted).trim().to_owned();
-            return Ok(!noted.is_empty() && version.starts_with(&noted));
+fn is_noted(datadir: &Path, version: &str) -> Result<bool> {
+    for path in NOTES.map(|name| datadir.join(name)) {
+        match files::tail(&path, LONGEST_NOTE) {
+            Ok(noted) => return Ok(!noted.trim().is_empty() && version.starts_with(noted.trim())),
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(Error::file("cannot read", &path, error)),
         }
     }
     Ok(false)
@@ -83,4 +87,18 @@ fn upgrade(env: Env) -> Result<()> {
         None => program,
     };
     program.output(Deadline::after(LIMIT)).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pipe_in_the_place_of_the_note_holds_up_no_start() {
+        let datadir = tempfile::tempdir().unwrap();
+        std::fs::write(datadir.path().join(NOTES[1]), "11.8.6-MariaDB").unwrap();
+        assert!(is_noted(datadir.path(), "11.8.6-MariaDB-log").unwrap());
+        nix::unistd::mkfifo(&datadir.path().join(NOTES[0]), nix::sys::stat::Mode::S_IRWXU).unwrap();
+        assert!(is_noted(datadir.path(), "11.8.6-MariaDB-log").is_err());
+    }
 }

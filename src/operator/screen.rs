@@ -115,7 +115,8 @@ impl Bar {
         /// Often enough for eyes.
         const INTERVAL: Duration = Duration::from_millis(200);
         let is_new = self.shown.is_none_or(|shown| shown.elapsed() >= INTERVAL);
-        if is_new && std::io::stdout().is_terminal() {
+        // The first bytes tell nothing of the rate.
+        if is_new && done >= 1_000_000 && std::io::stdout().is_terminal() {
             self.shown = Some(Instant::now());
             let line = bar(&self.title, done, total, self.began.elapsed());
             let _ = write!(std::io::stdout(), "\r{line}\x1b[K").and_then(|()| std::io::stdout().flush());

@@ -67,13 +67,27 @@ END"#;
 
 #[test]
 #[ignore = "three minutes"]
-fn a_cluster_with_the_agent_of_heartbeat_is_adopted() {
+fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
+    adopt(OTHER_AGENT);
+}
+
+#[test]
+#[ignore = "three minutes"]
+fn a_cluster_with_the_mysql_agent_of_heartbeat_is_adopted() {
+    adopt(
+        &OTHER_AGENT
+            .replace("heartbeat:mariadb", "heartbeat:mysql")
+            .replace(r#"node_list="n1 n2""#, ""),
+    );
+}
+
+fn adopt(configuration: &str) {
     let nodes = Nodes::start(2, "trixie");
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
-    nodes.type_there(OTHER_AGENT);
+    nodes.type_there(configuration);
     nodes.until("n1", &format!("ip address | grep {ADDRESS}"));
     nodes.start_client();
     nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
@@ -83,7 +97,7 @@ fn a_cluster_with_the_agent_of_heartbeat_is_adopted() {
     let adopt = setup(2).replace(&format!("n1 n2 --address {ADDRESS}/24"), "--adopt");
     nodes.sh("n1", BROKEN).expect(0);
     let told = words(&nodes.type_there(&format!("{adopt}; [ $? = 2 ]")));
-    assert!(told.contains("served by ocf:heartbeat:mariadb again"), "{told}");
+    assert!(told.contains("served by ocf:heartbeat:"), "{told}");
     nodes.wait_for_writes();
     nodes.sh("n1", &format!("{MENDED}; true >/tmp/times")).expect(0);
     eprintln!("{}", nodes.type_there(&adopt));

@@ -91,7 +91,10 @@ fn what_is_left_open_is_asked_and_the_port_stays_closed_to_others() {
     let told = nodes.type_there(&format!(
         "(echo '{answers}'; while sleep 1; do echo n; done) | script --quiet --return --command '{short}' /dev/null"
     ));
-    eprintln!("{told}");
+    assert!(
+        told.contains("One of n1, n2") && told.contains("it begins with an agent"),
+        "{told}"
+    );
     nodes.type_there("crm_resource --list | grep fence-n2 && ssh n2 'ls -d /var/lib/mysql/.baton/before-setup-*/blog'");
 
     let ask = |host| format!("mariadb --user=app --password=app --host={host} --execute");

@@ -253,8 +253,12 @@ pub(super) fn task() -> Result<Health> {
 fn configuration(wanted: &Wanted, plan: &Plan, devices: &[Device]) -> String {
     let (nodes, parameters) = (wanted.nodes.len(), plan.server.parameters(plan.encrypts));
     let witness = wanted.witness.as_deref();
-    let watchdogs = if wanted.sbd { sbd::PROPERTY } else { "" };
-    files::pacemaker(nodes, witness, wanted.address, wanted.prefix, devices, &parameters) + watchdogs
+    let configuration = files::pacemaker(nodes, witness, wanted.address, wanted.prefix, devices, &parameters);
+    match wanted.sbd {
+        // crmsh takes one such command only.
+        true => configuration.replace("property no-quorum-policy=stop", sbd::PROPERTY),
+        false => configuration,
+    }
 }
 
 /// What serves the database today.

@@ -80,6 +80,25 @@ mod tests {
     use crate::operator::setup::plan::tests::{visits, wanted};
 
     #[test]
+    fn the_watchdogs_are_among_the_other_properties() {
+        let plan = crate::operator::setup::plan::plan(&wanted(), &visits(), None, false).unwrap();
+        let nodes = ["web1", "web2", "web3"].map(str::to_owned).to_vec();
+        let text = crate::operator::setup::configuration(
+            &Wanted {
+                sbd: true,
+                nodes,
+                ..wanted()
+            },
+            &plan,
+            &[],
+        );
+        assert!(
+            text.contains(PROPERTY) && text.matches("property ").count() == 1,
+            "{text}"
+        );
+    }
+
+    #[test]
     fn sbd_begins_and_ends_with_the_cluster() {
         for (sbd, watchdog, in_cluster, is_refused) in [
             (true, Watchdog::Missing, false, true),
