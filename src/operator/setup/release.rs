@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::files::Member;
+use super::files::{Member, corosync};
 use super::node::Node;
 use super::prepare::{self, systemctl};
 use super::take_over::{self, Former};
 use super::task::Task;
-use super::{filter, members, on_all, sbd};
+use super::{filter, members, on_all};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::adopt;
@@ -106,21 +106,19 @@ pub(super) fn all(site: &mut Site, yes: bool) -> Result<Health> {
 /// Has the others leave, one after the other. `release`: what a server does for that.
 fn dismiss(site: &mut Site, mut members: Vec<Member>, others: &[String], release: &Task) -> Result<()> {
     let (servers, mut nodes) = (site.nodes(), members::reach(site, &members)?);
-    // A watchdog resets one of two nodes when the other one leaves, and one without quorum unless that is ignored. From then on
-    // a lost node must not count as reset: this may be interrupted, and the cluster kept.
-    let has_watchdogs = sbd::watchdog() == sbd::Watchdog::Armed;
+    // A watchdog resets a node without quorum, whatever Pacemaker's policy says, and one of two when the other one leaves. So the
+    // list of nodes stays, and this one gets the majority of the votes.
+    let has_watchdogs = site.has_watchdogs();
     if has_watchdogs {
-        others.iter().try_for_each(|name| pause::pause_now(site, name))?;
-        site.change("crm_attribute", &["--name", "stonith-watchdog-timeout", "--delete"])?;
-        site.change("crm_attribute", &["--name", "no-quorum-policy", "--update", "ignore"])?;
+        let own = format!(" name: {}\n", site.own_name);
+        let weighty = format!("{own}        quorum_votes: {}\n", members.len());
+        prepare::write_members(&corosync(&members::corosync()?, &members).replace(&own, &weighty))?;
     }
     for name in others {
         let (leaving, staying): (Vec<Node>, Vec<Node>) = nodes.into_iter().partition(|node| node.name == *name);
         nodes = staying;
         members.retain(|member| member.name != *name);
-        if !has_watchdogs {
-            pause::pause_now(site, name)?;
-        }
+        pause::pause_now(site, name)?;
         if servers.contains(name) {
             on_all(&leaving, |node| node.ask(release, LIMIT))?;
             screen::say(&format!("{name} is a replica of {}.", site.own_name));

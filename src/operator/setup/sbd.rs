@@ -54,10 +54,8 @@ pub(super) fn obstacle(wanted: &Wanted, visit: &Visit) -> Option<Trouble> {
         ),
         Watchdog::Armed if !wanted.sbd && !wanted.adopts && !visit.seen.in_cluster => (
             "SBD runs there, perhaps since an earlier --sbd, and resets the machine when the others are away. Add --sbd, or \
-             end it there",
-            format!(
-                "crm_attribute --name no-quorum-policy --update ignore && systemctl disable sbd && {FORGET_CLUSTER}"
-            ),
+             end it there, on the node with the data first: the last one may be reset by that",
+            format!("systemctl disable sbd && {FORGET_CLUSTER}"),
         ),
         _ => return None,
     };
