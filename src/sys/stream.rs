@@ -191,10 +191,6 @@ mod tests {
         let error = failing.feed(&mut &b"input"[..], soon()).unwrap_err().to_string();
         assert!(error.contains("why") && error.contains('3'), "{error}");
         let hanging = Command::new("sleep").args(["60"]);
-        assert!(
-            hanging
-                .pipe_to(&mut Vec::new(), soon(), Duration::from_millis(50))
-                .is_err()
-        );
+        assert!(hanging.pipe_to(Vec::new(), soon(), Duration::from_millis(50)).is_err());
     }
 }
