@@ -12,7 +12,7 @@ DOC     := $(SHARE)/doc/baton
 STAGE   := stage
 
 .DEFAULT_GOAL := help
-.PHONY: help build check audit test demo bench soak install stage packages test-more clean $(BINARY)
+.PHONY: help build check audit test demo bench soak install stage packages test-versions test-more clean $(BINARY)
 
 help: ## this text
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -80,8 +80,15 @@ packages: stage ## a .deb and an .rpm of that tree, in target/packages; installs
 	tests/setup packages
 	packaging/build
 
-test-more: packages ## what `make test` leaves out: more acts and tests with MySQL, gigabytes, more set-ups, packages on a running cluster (FROM=commit: the older version)
+test-versions: ## the server and replication tests on MySQL 8.0 and 8.4 and MariaDB 10.11 and 11.8; installs what is missing
+	tests/setup
+	for on in 'with-mysql 8.0' 'with-mysql 8.4' 'in-lab bookworm' 'in-lab trixie'; do tests/$$on server --quiet && tests/$$on replication --quiet || exit; done
+	for flavour in bookworm trixie; do tests/in-lab $$flavour on_mariadb --quiet || exit; done
+
+test-more: packages test-versions ## what `make test` leaves out: other server versions, more acts and tests with MySQL, gigabytes, more set-ups, packages on a running cluster (FROM=commit: the older version)
 	tests/in-lab sid replication --quiet decisions::
+	tests/in-lab trixie replication statements:: --ignored
+	tests/with-mysql 8.4 replication statements:: --ignored
 	cargo test --quiet --test cluster -- more 3
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --test cluster -- pair-rebuild-of-2-gb || exit; done
 	tests/packages $(FROM)

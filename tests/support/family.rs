@@ -3,9 +3,11 @@
 //! A test says what it means by the names of these fields. Only a test of what one family alone does, which is in a
 //! program for that family, spells its words.
 
+use std::path::PathBuf;
+use std::process::Command;
 use std::sync::OnceLock;
 
-use super::find;
+use super::{find, program, run};
 
 pub(crate) struct Family {
     /// The server program, and the Debian package that has it.
@@ -224,13 +226,48 @@ const MYSQL: Family = Family {
     unprovable: ("SET GLOBAL gtid_mode=ON_PERMISSIVE", "gtid_mode"),
 };
 
+const MYSQL_8_0: Family = Family {
+    position_by_hand: &[
+        "STOP REPLICA",
+        "RESET REPLICA",
+        "RESET MASTER",
+        "SET GLOBAL gtid_purged='{}'",
+        "START REPLICA",
+    ],
+    ..MYSQL
+};
+
 pub(crate) const ALL: [&Family; 2] = [&MARIADB, &MYSQL];
 
-/// The family of the server that is installed. MariaDB comes first: its packages may have a link `mysqld`.
-pub(crate) fn family() -> &'static Family {
-    static FOUND: OnceLock<&Family> = OnceLock::new();
-    FOUND.get_or_init(|| {
-        let found = ALL.into_iter().find(|family| find(family.program).is_some());
-        found.expect("no database server is installed: tests/setup installs one (Debian package mariadb-server)")
+/// The directory with the programs of the MySQL release that `tests/with-mysql` selected.
+pub(crate) fn selected_mysql() -> Option<PathBuf> {
+    std::env::var_os("BATON_TEST_MYSQL_BIN").map(PathBuf::from)
+}
+
+/// Whether the server under test is MySQL. MariaDB's packages may have a link `mysqld`.
+pub(crate) fn is_mysql() -> bool {
+    selected_mysql().is_some() || find(MARIADB.program).is_none() && find(MYSQL.program).is_some()
+}
+
+/// The version of the server under test, such as `8.4.2` or `10.11.19-MariaDB-0+deb12u1`.
+pub(crate) fn version() -> &'static str {
+    static VERSION: OnceLock<String> = OnceLock::new();
+    VERSION.get_or_init(|| {
+        let family = if is_mysql() { &MYSQL } else { &MARIADB };
+        let mut command = Command::new(program(family.program, family.package));
+        command.args(["--no-defaults", "--version"]);
+        let output = run(command).expect(0).stdout;
+        output.split_whitespace().nth(2).expect("a version").to_owned()
     })
+}
+
+/// The family of the server under test.
+pub(crate) fn family() -> &'static Family {
+    if version().contains("MariaDB") {
+        &MARIADB
+    } else if version().starts_with("8.0.") {
+        &MYSQL_8_0
+    } else {
+        &MYSQL
+    }
 }

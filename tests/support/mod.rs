@@ -323,11 +323,11 @@ fn wait(pid: i32) -> (i32, libc::rusage) {
     }
 }
 
-/// A program in one of the usual places.
+/// A program of the MySQL release that `tests/with-mysql` selected, or in one of the usual places.
 pub(crate) fn find(name: &str) -> Option<PathBuf> {
-    let places = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"];
-    let mut paths = places.iter().map(|place| Path::new(place).join(name));
-    paths.find(|path| path.exists())
+    let places = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"].map(PathBuf::from);
+    let places = family::selected_mysql().into_iter().chain(places);
+    places.map(|place| place.join(name)).find(|path| path.exists())
 }
 
 /// A program that the tests need; `tests/setup` installs the package.

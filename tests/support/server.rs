@@ -14,7 +14,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 
-use super::family::family;
+use super::family::{family, selected_mysql, version};
 use super::{Call, agent, eventually, program, require_root, run, scratch, unique, write};
 
 /// A start recovers and writes its files on a machine that tests share.
@@ -108,7 +108,7 @@ impl Server {
 
     /// The agent as Pacemaker calls it for a resource that is no clone.
     pub(crate) fn call(&self) -> Call {
-        let call = agent("mysql")
+        let mut call = agent("mysql")
             .env("OCF_RESOURCE_INSTANCE", &self.instance)
             .param("config", self.path("my.cnf"))
             .param("datadir", self.datadir())
@@ -117,6 +117,9 @@ impl Server {
             .param("log", self.path("error.log"))
             .param("replication_port", self.port.to_string())
             .meta("timeout", "60000");
+        if let Some(programs) = selected_mysql() {
+            call = call.param("binary", programs.join(family().program));
+        }
         if !self.administered {
             return call;
         }
@@ -330,11 +333,7 @@ fn accounts() -> String {
 fn template() -> &'static Path {
     static TEMPLATE: OnceLock<PathBuf> = OnceLock::new();
     TEMPLATE.get_or_init(|| {
-        let server = program(family().program, family().package);
-        let mut version = Command::new(&server);
-        version.arg("--version");
-        let version = run(version).expect(0).stdout;
-        let version = version.split_whitespace().nth(2).expect("a version");
+        let version = version();
         let mut content = DefaultHasher::new();
         (accounts(), configuration(1, "")).hash(&mut content);
         let content = content.finish();
