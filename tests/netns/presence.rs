@@ -172,6 +172,11 @@ fn a_refusal_of_the_kernel_is_quoted() {
 #[test]
 fn monitor_and_validation_change_nothing_and_send_nothing() {
     let lan = Lan::new();
+    // The kernel changes the link-local address by itself when its duplicate address detection ends.
+    crate::lab::until("a usable link-local address", || {
+        let usable = lan.a.ip("-6 addr show dev eth0 scope link -tentative");
+        usable.contains("fe80::").then_some(())
+    });
     let mut capture = Capture::on(&lan.client, "br0", VIP);
     let actions: [(&str, &[(&str, &str)]); 4] = [
         ("monitor", &[IP]),

@@ -11,6 +11,10 @@ use crate::support::family::family;
 use crate::support::program;
 use crate::support::server::{SOON, Server};
 
+/// With a binary log, InnoDB leaves the last commit record in memory until something else flushes the redo log: its timer, or
+/// the commit of the thread that recalculates table statistics.
+const NO_BACKGROUND_FLUSH: &str = "innodb_flush_log_at_timeout=2700\ninnodb_stats_auto_recalc=OFF";
+
 #[track_caller]
 fn await_row(lab: &Lab, node: usize, id: u64) {
     eventually("the row", SOON, || lab.rows(node).contains_key(&id).then_some(()));
@@ -48,9 +52,7 @@ fn applied(lab: &Lab, node: usize) -> String {
 /// never hears of the other.
 #[test]
 fn a_truncation_drops_even_what_was_confirmed_and_its_gtid_comes_again_unnoticed() {
-    let lab = Lab::serving();
-    // Otherwise what the storage engine committed may be on disk already, a second later.
-    lab.server(N1).ask("SET GLOBAL innodb_flush_log_at_timeout=2700");
+    let lab = Lab::of(|server| server.configured(NO_BACKGROUND_FLUSH)).serve();
     lab.write(N1, 1000);
     lab.write(N1, 1001);
     lab.same_rows(&[N1, N2, N3]);

@@ -70,10 +70,14 @@ impl Server {
             0o644,
         );
         write(self.path("password"), "baton", 0o600);
-        let configured = std::fs::read_to_string(self.path("my.cnf")).unwrap();
-        let configured = format!("{configured}init_file={}\n", accounts.display());
-        write(self.path("my.cnf"), &configured, 0o644);
         self.administered = true;
+        self.configured(&format!("init_file={}", accounts.display()))
+    }
+
+    /// Appends lines to its option file.
+    pub(crate) fn configured(self, options: &str) -> Server {
+        let before = std::fs::read_to_string(self.path("my.cnf")).unwrap();
+        write(self.path("my.cnf"), &format!("{before}{options}\n"), 0o644);
         self
     }
 
