@@ -84,6 +84,7 @@ test-versions: ## the server and replication tests on MySQL 8.0 and 8.4 and Mari
 	tests/setup
 	for on in 'with-mysql 8.0' 'with-mysql 8.4' 'in-lab bookworm' 'in-lab trixie'; do tests/$$on server --quiet && tests/$$on replication --quiet || exit; done
 	for flavour in bookworm trixie; do tests/in-lab $$flavour on_mariadb --quiet || exit; done
+	tests/with-mysql 8.0 on_mysql --quiet
 
 test-more: packages test-versions ## what `make test` leaves out: other server versions, more acts and tests with MySQL, gigabytes, more set-ups, packages on a running cluster (FROM=commit: the older version)
 	tests/in-lab sid replication --quiet decisions::

@@ -16,10 +16,12 @@ const COMMON: &str =
 /// The last one is where copies of data arrive: programs such as `mariadb-upgrade` fail at a schema of that name.
 const MARIADB: &str = "log_slave_updates = ON\ngtid_strict_mode = ON\nbinlog_format = ROW\n\
                        slave_net_timeout = 4\nignore_db_dirs = .baton\n";
-/// The agent loads the plugins itself. They are named for a server that somebody else starts.
+/// The agent loads the plugins itself. They are named for a server that somebody else starts. The old semi-synchronous plugins
+/// would conflict with them.
 const MYSQL: &str = "gtid_mode = ON\nenforce_gtid_consistency = ON\nlog_replica_updates = ON\n\
                      replica_preserve_commit_order = ON\nreplica_net_timeout = 4\n\
-                     plugin_load_add = semisync_source.so;semisync_replica.so;mysql_clone.so\n";
+                     plugin_load_add = semisync_source.so;semisync_replica.so;mysql_clone.so\n\
+                     loose_rpl_semi_sync_master = OFF\nloose_rpl_semi_sync_slave = OFF\n";
 
 impl Product {
     /// The file for settings that are read after those of Debian's packages.

@@ -17,6 +17,7 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Uid, setgid, setgroups, setsid, setuid};
 
+use super::plugins;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::dialect::Product;
@@ -254,7 +255,8 @@ fn startup_output(config: &Config, account: &Account) -> Result<File> {
 /// The last errors of the server's log, for an exit reason.
 pub(crate) fn log_tail(config: &Config) -> String {
     let text = files::tail(&config.log, 4096).unwrap_or_default();
-    let mut lines: Vec<&str> = text.lines().filter(|line| line.contains("[ERROR]")).collect();
+    let mut lines = plugins::without_duplicate_loads(&text);
+    lines.retain(|line| line.contains("[ERROR]"));
     lines.drain(..lines.len().saturating_sub(3));
     match lines.is_empty() {
         true => format!("see {}", config.log.display()),

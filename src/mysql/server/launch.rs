@@ -6,12 +6,12 @@ use std::path::Path;
 use std::process::Child;
 use std::time::Duration;
 
-use super::{connect, daemon, observe};
+use super::{connect, daemon, observe, plugins};
 use crate::error::{During, Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::decide::start::Recovery;
-use crate::mysql::dialect::Family;
 use crate::mysql::dialect::mysql::persisted;
+use crate::mysql::dialect::{Family, Product};
 use crate::mysql::state::{Answer, Liveness, Seen, Server};
 use crate::ocf::env::Context;
 use crate::ocf::log;
@@ -97,11 +97,19 @@ fn start(context: &Context, config: &Config, recovery: Recovery) -> Result<Serve
         Family::MySql => persisted_in(&config.datadir)?,
         Family::MariaDb => Vec::new(),
     };
-    let options = product.start_options(recovery);
+    let options = launch_options(context, config, product, recovery);
     if !persisted.is_empty() {
         forget_persisted(context, config, &options, &persisted)?;
     }
     start_with(context, config, options)
+}
+
+fn launch_options(context: &Context, config: &Config, product: Product, recovery: Recovery) -> Vec<String> {
+    let mut options = product.start_options(recovery);
+    if product.family == Family::MySql {
+        plugins::reconcile(&mut options, config, context.deadline);
+    }
+    options
 }
 
 /// The persisted variables in this data directory that would override the command line. A file that cannot be read, or has no
@@ -115,7 +123,12 @@ fn persisted_in(datadir: &Path) -> Result<Vec<&'static str>> {
             "{} is longer than all variables of a server take: remove it",
             path.display()
         ))),
-        Ok(_) => Ok(persisted::found(&contents)),
+        Ok(_) => persisted::found(&contents).map_err(|error| {
+            Error::State(format!(
+                "{} is not valid JSON ({error}): correct or remove it",
+                path.display()
+            ))
+        }),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(Error::file("cannot read", &path, error)),
     }
@@ -138,13 +151,26 @@ fn forget_persisted(context: &Context, config: &Config, options: &[String], name
     connect::local_connection(config, context.deadline.remaining())
         .and_then(|mut connection| persisted::forget(&mut connection, names))
         .during("RESET PERSIST")?;
-    daemon::stop(&config.datadir, context.deadline)
+    daemon::stop(&config.datadir, context.deadline)?;
+    let remaining = persisted_in(&config.datadir)?;
+    if remaining.is_empty() {
+        return Ok(());
+    }
+    Err(Error::State(format!(
+        "RESET PERSIST left {} in {}: remove these entries",
+        remaining.join(", "),
+        config.datadir.join(persisted::FILE).display()
+    )))
 }
 
 /// Starts the server once on a copy of a replica's data, which names relay logs that are not there, and makes it forget them.
 pub(crate) fn forget_source(context: &Context, config: &Config) -> Result<()> {
     let product = daemon::product(&daemon::binary(config)?, context.deadline)?;
-    start_with(context, config, product.start_options(Recovery::Commit))?;
+    start_with(
+        context,
+        config,
+        launch_options(context, config, product, Recovery::Commit),
+    )?;
     connect::local(config, config.hang_timeout)?.forget_source()?;
     daemon::stop(&config.datadir, context.deadline)
 }

@@ -10,6 +10,7 @@ pub(super) mod logged;
 pub(super) mod observe;
 pub(super) mod outdated;
 pub(super) mod owner;
+mod plugins;
 pub(super) mod read_only;
 pub(super) mod stop_replication;
 pub(crate) mod tables;

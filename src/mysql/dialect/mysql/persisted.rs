@@ -3,6 +3,8 @@
 //!
 //! <https://dev.mysql.com/doc/refman/9.4/en/persisted-system-variables.html>
 
+use serde_json::Value;
+
 use crate::error::Result;
 use crate::mysql::connection::Connection;
 
@@ -28,11 +30,21 @@ const OURS: [&str; 12] = [
 ];
 
 /// The variables of ours that are persisted in a file with these contents.
-pub(crate) fn found(contents: &[u8]) -> Vec<&'static str> {
-    // Not read as JSON: the server does not escape all that JSON wants escaped. A name too many does no harm.
-    let contents = String::from_utf8_lossy(contents);
-    let is_key = |name: &&str| contents.contains(&format!("\"{name}\":"));
-    OURS.into_iter().filter(is_key).collect()
+///
+/// # Errors
+/// When they are not JSON. The server refuses to start with such a file, too.
+pub(crate) fn found(contents: &[u8]) -> serde_json::Result<Vec<&'static str>> {
+    // A value may be in another character set.
+    let document: Value = serde_json::from_str(&String::from_utf8_lossy(contents))?;
+    Ok(OURS.into_iter().filter(|name| has_key(&document, name)).collect())
+}
+
+/// Searches all levels: the names and the nesting of the sections differ between versions.
+fn has_key(value: &Value, name: &str) -> bool {
+    let Value::Object(members) = value else { return false };
+    members
+        .iter()
+        .any(|(key, member)| key.eq_ignore_ascii_case(name) || has_key(member, name))
 }
 
 /// Makes the server forget them.
@@ -52,17 +64,19 @@ mod tests {
         let new = r#"{"Version": 2, "mysql_dynamic_variables": {"max_connections": {"Value": "200", "Metadata":
             {"Host": "localhost", "User": "root", "Timestamp": 1}}, "super_read_only": {"Value": "OFF"}},
             "mysql_static_variables": {"skip_replica_start": {"Value": "OFF"}}}"#;
-        assert_eq!(found(new.as_bytes()), ["super_read_only", "skip_replica_start"]);
-        let old = r#"{"Version": 1, "mysql_server": {"read_only": {"Value": "OFF"},
+        assert_eq!(
+            found(new.as_bytes()).unwrap(),
+            ["super_read_only", "skip_replica_start"]
+        );
+        let old = r#"{"Version": 1, "mysql_server": { "read_only" : {"Value": "OFF"},
             "mysql_server_static_options": {"relay_log_recovery": {"Value": "ON"}}}}"#;
-        assert_eq!(found(old.as_bytes()), ["read_only", "relay_log_recovery"]);
-        assert_eq!(found(br#"{"Version": 2}"#), [""; 0]);
+        assert_eq!(found(old.as_bytes()).unwrap(), ["read_only", "relay_log_recovery"]);
+        assert_eq!(found(br#"{"Version": 2}"#).unwrap(), [""; 0]);
     }
 
     #[test]
-    fn values_that_are_no_json_do_not_hide_a_name() {
-        let odd = r#"{"Version": 2, "mysql_dynamic_variables": {"init_connect": {"Value": "SET @a=\"x\y\""},
-            "offline_mode": {"Value": "OFF"}}}"#;
-        assert_eq!(found(odd.as_bytes()), ["offline_mode"]);
+    fn a_name_in_a_value_is_not_a_variable() {
+        let contents = b"{\"mysql_server\": {\"init_connect\": {\"Value\": \"read_only\", \"User\": \"\xe9\"}}}";
+        assert_eq!(found(contents).unwrap(), [""; 0]);
     }
 }

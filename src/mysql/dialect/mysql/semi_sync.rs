@@ -1,5 +1,5 @@
 //! The names of semi-synchronous replication, which changed with 8.0.26 and belong to the plugin that is loaded, not to the version:
-//! somebody's configuration file may load the old one.
+//! a server that baton did not launch may have the old one.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SemiSyncWords {
