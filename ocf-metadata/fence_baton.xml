@@ -24,7 +24,7 @@ Backend "manual": no device. Every order to switch a node off fails, and the clu
 
 Backend "redfish": management boards over HTTPS. A plug is a system's id, as "--action=list" prints it, and the system must say that id itself. With systems_uri, the path of the one system of a board, the plug or the node's name is its id or its name. The board is believed by its certificate: of an authority (ssl_cacert), or that very one (ssl_pin).
 
-Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite and CyberPower, through net-snmp (package snmp). The device says itself what it is; any other is refused. A plug is an outlet's number. How to be let in is said by net-snmp's own snmp.conf (snmp_conf): defVersion, defSecurityName, defSecurityLevel, defAuthPassphrase and so on, or defCommunity. Only version 3 with authPriv hides what is needed to switch every outlet.</longdesc>
+Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite and CyberPower, through net-snmp (package snmp). The device says itself what it is; any other is refused. A plug is an outlet's number. The credentials are community, or snmp_version=3 with username, password and snmp_priv_passwd, or an snmp.conf of net-snmp (snmp_conf). Only version 3 with authPriv hides what is needed to switch every outlet.</longdesc>
 <vendor-url></vendor-url>
 <parameters>
 	<parameter name="action" unique="0" required="0">
@@ -96,6 +96,26 @@ Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite 
 		<content type="boolean" />
 		<shortdesc lang="en">Every exchange with the device on stderr</shortdesc>
 	</parameter>
+	<parameter name="debug_file" unique="0" required="0" obsoletes="debug">
+		<getopt mixed="-D, --debug-file=[path]" />
+		<content type="string" />
+		<shortdesc lang="en">Append every exchange with the device to this file</shortdesc>
+	</parameter>
+	<parameter name="debug" unique="0" required="0" deprecated="1">
+		<getopt mixed="-D, --debug-file=[path]" />
+		<content type="string" />
+		<shortdesc lang="en">Append every exchange with the device to this file</shortdesc>
+	</parameter>
+	<parameter name="plug_separator" unique="0" required="0">
+		<getopt mixed="--plug-separator=[char]" />
+		<content type="string" default="," />
+		<shortdesc lang="en">Separator between several plugs</shortdesc>
+	</parameter>
+	<parameter name="separator" unique="0" required="0">
+		<getopt mixed="-C, --separator=[char]" />
+		<content type="string" default="," />
+		<shortdesc lang="en">Field separator of list and list-status</shortdesc>
+	</parameter>
 	<parameter name="ip" unique="0" required="0" obsoletes="ipaddr">
 		<getopt mixed="-a, --ip=[address]" />
 		<content type="string" />
@@ -110,6 +130,21 @@ Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite 
 		<getopt mixed="-u, --ipport=[port]" />
 		<content type="integer" />
 		<shortdesc lang="en">Its port, if it is not the usual one</shortdesc>
+	</parameter>
+	<parameter name="port_as_ip" unique="0" required="0">
+		<getopt mixed="--port-as-ip" />
+		<content type="boolean" />
+		<shortdesc lang="en">Use the plug as the device's address, unless ip is set</shortdesc>
+	</parameter>
+	<parameter name="inet4_only" unique="0" required="0">
+		<getopt mixed="-4, --inet4-only" />
+		<content type="boolean" />
+		<shortdesc lang="en">Connect to the device over IPv4 only</shortdesc>
+	</parameter>
+	<parameter name="inet6_only" unique="0" required="0">
+		<getopt mixed="-6, --inet6-only" />
+		<content type="boolean" />
+		<shortdesc lang="en">Connect to the device over IPv6 only</shortdesc>
 	</parameter>
 	<parameter name="username" unique="0" required="0" obsoletes="login">
 		<getopt mixed="-l, --username=[name]" />
@@ -150,6 +185,11 @@ Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite 
 		<getopt mixed="-z, --ssl" />
 		<content type="boolean" />
 		<shortdesc lang="en">Encrypted connection; always, unless this is 0</shortdesc>
+	</parameter>
+	<parameter name="ssl_secure" unique="0" required="0">
+		<getopt mixed="--ssl-secure" />
+		<content type="boolean" />
+		<shortdesc lang="en">Verify the device's certificate, even if ssl_insecure is set</shortdesc>
 	</parameter>
 	<parameter name="ssl_insecure" unique="0" required="0">
 		<getopt mixed="--ssl-insecure" />
@@ -206,6 +246,11 @@ Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite 
 		<content type="string" default="http://169.254.169.254" />
 		<shortdesc lang="en">Where a machine asks about itself (clouds)</shortdesc>
 	</parameter>
+	<parameter name="state_dir" unique="0" required="0">
+		<getopt mixed="--state-dir=[path]" />
+		<content type="string" default="/var/lib/baton/fence" />
+		<shortdesc lang="en">Directory that caches the API's addresses, for fencing while DNS is down (clouds)</shortdesc>
+	</parameter>
 	<parameter name="docker_socket" unique="0" required="0">
 		<getopt mixed="--docker-socket=[path]" />
 		<content type="string" default="/run/docker.sock" />
@@ -240,10 +285,122 @@ Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite 
 		<content type="string" />
 		<shortdesc lang="en">Path of the node's system, if it is not found under its id; for one plug only (redfish)</shortdesc>
 	</parameter>
+	<parameter name="redfish_auth" unique="0" required="0">
+		<getopt mixed="--redfish-auth=[kind]" />
+		<content type="select" default="basic">
+			<option value="basic" />
+			<option value="session" />
+		</content>
+		<shortdesc lang="en">Send the password with each request, or log in to a session (redfish)</shortdesc>
+	</parameter>
 	<parameter name="snmp_conf" unique="0" required="0">
 		<getopt mixed="--snmp-conf=[path]" />
 		<content type="string" />
-		<shortdesc lang="en">Directory with an snmp.conf for the device, mode 0600, owned by root (snmp_pdu)</shortdesc>
+		<shortdesc lang="en">Directory with an snmp.conf, mode 0600, owned by root; overrides all other credentials (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="snmp_version" unique="0" required="0">
+		<getopt mixed="-d, --snmp-version=[version]" />
+		<content type="select" default="1">
+			<option value="1" />
+			<option value="2c" />
+			<option value="3" />
+		</content>
+		<shortdesc lang="en">SNMP version; 1 and 2c send the community in clear text (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="community" unique="0" required="0">
+		<getopt mixed="-c, --community=[community]" />
+		<content type="string" />
+		<shortdesc lang="en">Community with write access, for versions 1 and 2c; the password unless set (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="snmp_sec_level" unique="0" required="0">
+		<getopt mixed="-E, --snmp-sec-level=[level]" />
+		<content type="select" default="authPriv">
+			<option value="noAuthNoPriv" />
+			<option value="authNoPriv" />
+			<option value="authPriv" />
+		</content>
+		<shortdesc lang="en">SNMPv3 security level (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="snmp_auth_prot" unique="0" required="0">
+		<getopt mixed="-b, --snmp-auth-prot=[protocol]" />
+		<content type="select" default="SHA">
+			<option value="MD5" />
+			<option value="SHA" />
+			<option value="SHA256" />
+			<option value="SHA512" />
+		</content>
+		<shortdesc lang="en">SNMPv3 authentication protocol (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="snmp_priv_prot" unique="0" required="0">
+		<getopt mixed="-B, --snmp-priv-prot=[protocol]" />
+		<content type="select" default="AES">
+			<option value="DES" />
+			<option value="AES" />
+		</content>
+		<shortdesc lang="en">SNMPv3 privacy protocol (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="snmp_priv_passwd" unique="0" required="0">
+		<getopt mixed="-P, --snmp-priv-passwd=[password]" />
+		<content type="string" />
+		<shortdesc lang="en">SNMPv3 privacy password; the account's password unless set (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="snmp_priv_passwd_file" unique="0" required="0">
+		<getopt mixed="--snmp-priv-passwd-file=[path]" />
+		<content type="string" />
+		<shortdesc lang="en">File with the privacy password, mode 0600, owned by root (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="snmp_priv_passwd_script" unique="0" required="0">
+		<getopt mixed="-R, --snmp-priv-passwd-script=[path]" />
+		<content type="string" />
+		<shortdesc lang="en">Program that prints the privacy password (snmp_pdu)</shortdesc>
+	</parameter>
+	<parameter name="method" unique="0" required="0">
+		<getopt mixed="-m, --method=[method]" />
+		<content type="select" default="onoff">
+			<option value="onoff" />
+			<option value="cycle" />
+		</content>
+		<shortdesc lang="en">Ignored: a reboot always verifies power-off before it powers on</shortdesc>
+	</parameter>
+	<parameter name="missing_as_off" unique="0" required="0">
+		<getopt mixed="--missing-as-off" />
+		<content type="boolean" />
+		<shortdesc lang="en">Ignored: a plug that the device does not know never counts as off</shortdesc>
+	</parameter>
+	<parameter name="disable_timeout" unique="0" required="0">
+		<getopt mixed="--disable-timeout=[true/false]" />
+		<content type="string" />
+		<shortdesc lang="en">Ignored: every wait has a time limit</shortdesc>
+	</parameter>
+	<parameter name="sql_fence" unique="0" required="0">
+		<getopt mixed="--sql-fence" />
+		<content type="boolean" />
+		<shortdesc lang="en">Ignored: the SQL fence was removed, and the node is fenced by its power switch alone</shortdesc>
+	</parameter>
+	<parameter name="sql_fence_user" unique="0" required="0">
+		<getopt mixed="--sql-fence-user=[name]" />
+		<content type="string" />
+		<shortdesc lang="en">Ignored: the SQL fence was removed, and the node is fenced by its power switch alone</shortdesc>
+	</parameter>
+	<parameter name="sql_fence_password_file" unique="0" required="0">
+		<getopt mixed="--sql-fence-password-file=[path]" />
+		<content type="string" />
+		<shortdesc lang="en">Ignored: the SQL fence was removed, and the node is fenced by its power switch alone</shortdesc>
+	</parameter>
+	<parameter name="sql_fence_addresses" unique="0" required="0">
+		<getopt mixed="--sql-fence-addresses=[map]" />
+		<content type="string" />
+		<shortdesc lang="en">Ignored: the SQL fence was removed, and the node is fenced by its power switch alone</shortdesc>
+	</parameter>
+	<parameter name="sql_fence_port" unique="0" required="0">
+		<getopt mixed="--sql-fence-port=[port]" />
+		<content type="integer" />
+		<shortdesc lang="en">Ignored: the SQL fence was removed, and the node is fenced by its power switch alone</shortdesc>
+	</parameter>
+	<parameter name="sql_fence_timeout" unique="0" required="0">
+		<getopt mixed="--sql-fence-timeout=[seconds]" />
+		<content type="second" />
+		<shortdesc lang="en">Ignored: the SQL fence was removed, and the node is fenced by its power switch alone</shortdesc>
 	</parameter>
 </parameters>
 <actions>
@@ -257,5 +414,6 @@ Backend "snmp_pdu": switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite 
 	<action name="validate-all" />
 	<action name="diag" />
 	<action name="metadata" />
+	<action name="manpage" />
 </actions>
 </resource-agent>

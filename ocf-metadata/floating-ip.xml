@@ -187,9 +187,10 @@ running.
 <longdesc lang="en">
 Whether stop resets the TCP connections to the address, so that clients fail at once and can connect to its next node, or leaves
 them to their own timeouts. The kernel needs CONFIG_INET_DIAG_DESTROY for that. Listening sockets are never touched.
+The value is true or false; "kernel" and "packets" mean true.
 </longdesc>
 <shortdesc lang="en">Reset clients' connections at stop</shortdesc>
-<content type="boolean" default="true" />
+<content type="string" default="true" />
 </parameter>
 
 <parameter name="provider" required="0">
@@ -219,6 +220,15 @@ token is never logged, and only sent over TLS.
 </longdesc>
 <shortdesc lang="en">File with the API token</shortdesc>
 <content type="string" />
+</parameter>
+
+<parameter name="server_id" required="0" reloadable="1">
+<longdesc lang="en">
+This machine's id at the cloud provider. By default it is read from the metadata service. The value differs on each node, so
+set it with a rule for each.
+</longdesc>
+<shortdesc lang="en">Cloud id of this machine</shortdesc>
+<content type="integer" />
 </parameter>
 
 <parameter name="api_url" required="0" reloadable="1">

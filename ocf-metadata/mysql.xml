@@ -234,7 +234,8 @@ Users, or accounts as user@host, that may write to a read-only MariaDB and are k
 <parameter name="reader_attribute" required="0" reloadable="1">
 <longdesc lang="en">
 Name of a node attribute for the rules of an address that readers use: set to 1 where reads are served by the primary or by a
-healthy replica within max_lag, to 0 elsewhere. Empty: none is set, and failovers are a little quicker.
+healthy replica within max_lag, to 0 elsewhere. Empty: the attribute "readable" is set if a constraint uses it, at most a
+minute after the constraint was added. Otherwise none is set, and failovers are a little quicker.
 </longdesc>
 <shortdesc lang="en">Node attribute for readers</shortdesc>
 <content type="string" default=""/>
@@ -247,6 +248,14 @@ lost by that, but meanwhile no other node can be promoted unless it has everythi
 </longdesc>
 <shortdesc lang="en">Longest wait for an acknowledgement</shortdesc>
 <content type="string" default="20s"/>
+</parameter>
+<parameter name="apply_stall_timeout" required="0" reloadable="1">
+<longdesc lang="en">
+A promotion first applies the relay log. If no transaction is committed for this long, the promotion is refused and tried again
+later. Empty: it waits up to the timeout of the promote operation, which suits large transactions.
+</longdesc>
+<shortdesc lang="en">Longest time without progress in a promotion</shortdesc>
+<content type="string" default=""/>
 </parameter>
 <parameter name="hang_timeout" required="0" reloadable="1">
 <longdesc lang="en">

@@ -12,8 +12,12 @@ mod support;
 mod cluster;
 #[path = "contract/dispatch.rs"]
 mod dispatch;
+#[path = "contract/dns_cache.rs"]
+mod dns_cache;
 #[path = "contract/parameters.rs"]
 mod parameters;
+#[path = "contract/released.rs"]
+mod released;
 #[path = "contract/words.rs"]
 mod words;
 

@@ -27,12 +27,16 @@ mod ipmi;
 mod late;
 #[path = "fence/libvirt.rs"]
 mod libvirt;
+#[path = "fence/options.rs"]
+mod options;
 #[path = "fence/pdu.rs"]
 mod pdu;
 #[path = "fence/redfish.rs"]
 mod redfish;
 #[path = "fence/snmp.rs"]
 mod snmp;
+#[path = "fence/snmp_credentials.rs"]
+mod snmp_credentials;
 #[path = "fence/tls.rs"]
 mod tls;
 
@@ -256,14 +260,15 @@ fn delay_counts_before_off_only() {
 
 /// Also one that makes other agents call a node off without proof.
 #[test]
-fn an_unknown_option_is_a_warning() {
+fn an_unknown_or_obsolete_option_is_a_warning() {
     let node = Container::run(&[]);
-    let more = "missing_as_off=1\nmethod=cycle\n# comment\n";
+    let more = "missing_as_off=1\nmethod=cycle\nlanplus=1\n# comment\n";
     assert_eq!(action("status", &node.0, more).code(), 0);
     let ended = action("off", "baton-fence-test-nobody", more);
     assert_eq!(ended.code(), 1);
     assert!(
-        ended.stderr.contains("unknown option \"missing_as_off\""),
+        ended.stderr.contains("unknown option \"lanplus\"")
+            && ended.stderr.contains("remove option \"missing_as_off\""),
         "{}",
         ended.stderr
     );

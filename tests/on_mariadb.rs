@@ -31,5 +31,7 @@ mod facts;
 mod recovery;
 #[path = "on_mariadb/relay_log.rs"]
 mod relay_log;
+#[path = "on_mariadb/released.rs"]
+mod released;
 #[path = "on_mariadb/upgraded.rs"]
 mod upgraded;

@@ -27,6 +27,8 @@ mod mount;
 mod ocft;
 #[path = "server/others.rs"]
 mod others;
+#[path = "server/readers.rs"]
+mod readers;
 #[path = "server/roles.rs"]
 mod roles;
 #[path = "server/start.rs"]

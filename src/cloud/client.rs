@@ -78,7 +78,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 
 pub(crate) struct Client {
     conventions: &'static Conventions,
-    server: Server,
+    pub(crate) server: Server,
     authorization: String,
 }
 

@@ -55,6 +55,7 @@ impl Resource {
             (format!("OCF_RESKEY_CRM_meta_{name}"), value.clone())
         };
         let mut pairs: Vec<(String, String)> = parameters.chain(self.meta.iter().map(meta)).collect();
+        pairs.push(("HA_SBIN_DIR".to_owned(), Env::from_process().sbin_dir().to_owned()));
         pairs.push(("OCF_RESOURCE_INSTANCE".to_owned(), self.id.clone()));
         pairs.push(("OCF_RESKEY_CRM_meta_on_node".to_owned(), node.to_owned()));
         pairs.push(("OCF_RESKEY_CRM_meta_timeout".to_owned(), limit.as_millis().to_string()));

@@ -5,6 +5,7 @@
 mod attributes;
 pub(crate) mod configuration;
 mod published;
+mod readers;
 pub(crate) mod status;
 pub(crate) mod timeline;
 mod tools;

@@ -1,19 +1,23 @@
-//! What fence_baton tells people: every step of a device on request (`verbose`), and why it failed.
+//! What fence_baton tells people: every step of a device on request (`verbose`, `debug_file`), and why it failed.
 //!
 //! Pacemaker reads stderr: it logs each line, and some words in it decide how a failure is classed. So nothing is
 //! written without need, and those words only where they are true. Never fails an action; never sees a secret.
 
+use std::fs::File;
 use std::io::Write;
+use std::path::Path;
 use std::time::Instant;
 
 use super::power::{FenceDevice, Listed, State, Status};
 use crate::error::{Error, Result, seconds};
 use crate::sys::deadline::Deadline;
+use crate::sys::{clock, files};
 
 /// A device that tells on request what it is asked, and what it answers.
 pub(crate) struct LoggedDevice<'a> {
     pub(crate) backend: &'a mut dyn FenceDevice,
     pub(crate) verbose: bool,
+    pub(crate) debug_file: Option<File>,
 }
 
 impl LoggedDevice<'_> {
@@ -60,12 +64,23 @@ impl LoggedDevice<'_> {
     ) -> Result<T> {
         let since = Instant::now();
         let result = exchange(self.backend);
+        let told = result.as_ref().map_or_else(ToString::to_string, told);
+        let line = format!("{asked}: {told} ({})", seconds(since.elapsed()));
         if self.verbose {
-            let told = result.as_ref().map_or_else(ToString::to_string, told);
-            to_stderr(&careful(&format!("{asked}: {told} ({})", seconds(since.elapsed()))));
+            to_stderr(&careful(&line));
+        }
+        if let Some(file) = &mut self.debug_file {
+            let _ = writeln!(file, "{} [{}] {line}", clock::log_stamp(), std::process::id());
         }
         result
     }
+}
+
+/// A file that cannot be opened is only a warning: it must not fail a fencing.
+pub(crate) fn open_debug_file(path: &Path) -> Option<File> {
+    files::append_regular(path)
+        .inspect_err(|error| warn(&format!("cannot open debug_file {}: {error}", path.display())))
+        .ok()
 }
 
 pub(crate) fn warn(text: &str) {

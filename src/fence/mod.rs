@@ -16,9 +16,9 @@ mod secret;
 
 use std::io::Write;
 use std::process::ExitCode;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crate::error::{During, Result};
+use crate::error::{During, Error, Result};
 use crate::ocf;
 use crate::sys::deadline::Deadline;
 use arguments::Given;
@@ -28,6 +28,8 @@ use options::{Action, Options, Values};
 use power::{Listed, State, Status};
 
 const STATUS_OFF: u8 = 2;
+/// The time limit for logging out of the device: the cluster waits for it.
+const LOGOUT: Duration = Duration::from_secs(1);
 
 /// How an action that did not fail ended.
 #[derive(Debug, Default)]
@@ -68,7 +70,20 @@ fn act(values: &Values, started: Instant) -> Result<ExitCode> {
     if values.action()? == Action::Metadata {
         return Ok(ocf::metadata::print(&metadata::xml()));
     }
+    if values.action()? == Action::Manpage {
+        let page = clap_mangen::Man::new(manual()).section("8");
+        page.render(&mut std::io::stdout())
+            .map_err(|error| Error::os("printing the manual page", error))?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    for warning in options::obsolete::warnings(values) {
+        journal::warn(&warning);
+    }
     let mut options = Options::from(values)?;
+    if options.has_no_device()? {
+        journal::warn("no device was checked: port_as_ip is set, and neither ip nor plug is given");
+        return Ok(ExitCode::SUCCESS);
+    }
     let mut device = backend::open(&options, Deadline::after(options.limits.first_exchange))?;
     options.limits.steps = device.pace();
     let about = match options.plugs.as_slice() {
@@ -78,8 +93,13 @@ fn act(values: &Values, started: Instant) -> Result<ExitCode> {
     let mut logged = LoggedDevice {
         backend: device.as_mut(),
         verbose: options.verbose,
+        debug_file: values
+            .path("debug_file")
+            .and_then(|path| journal::open_debug_file(&path)),
     };
-    let answer = perform(&options, &mut logged, started).during(about)?;
+    let result = perform(&options, &mut logged, started);
+    device.log_out(Deadline::after(LOGOUT));
+    let answer = result.during(about)?;
     answer.warnings.iter().for_each(|warning| journal::warn(warning));
     print(&answer.data);
     if !options.quiet {
@@ -115,11 +135,7 @@ fn perform(options: &Options, device: &mut LoggedDevice<'_>, started: Instant) -
                 ..Answer::remark("Status: OFF")
             },
         }),
-        Action::List => list(options, device, |_| String::new()),
-        Action::ListStatus => list(options, device, |state| {
-            let word = state.map_or("unknown", State::word);
-            format!(",{word}")
-        }),
+        Action::List | Action::ListStatus => list(options, device),
         Action::Monitor => {
             device.list(Deadline::after(limits.first_exchange))?;
             examine(options, device)
@@ -127,7 +143,7 @@ fn perform(options: &Options, device: &mut LoggedDevice<'_>, started: Instant) -
         Action::ValidateAll => examine(options, device),
         Action::Diag => Ok(diagnose(options, device)),
         // Answered before there was a device.
-        Action::Metadata => Ok(Answer::default()),
+        Action::Metadata | Action::Manpage => Ok(Answer::default()),
     }
 }
 
@@ -137,9 +153,16 @@ fn delay(options: &Options, started: Instant) {
     Deadline::after(rest).pause(rest);
 }
 
-fn list(options: &Options, device: &mut LoggedDevice<'_>, tail: impl Fn(Option<State>) -> String) -> Result<Answer> {
+fn list(options: &Options, device: &mut LoggedDevice<'_>) -> Result<Answer> {
     let listed = device.list(Deadline::after(options.limits.exchange))?;
-    let line = |Listed { plug, alias, state }: &Listed| format!("{plug},{alias}{}\n", tail(*state));
+    let separator = options.values.text("separator").unwrap_or_default();
+    let line = |Listed { plug, alias, state }: &Listed| {
+        let mut fields = vec![plug.as_str(), alias.as_str()];
+        if options.action == Action::ListStatus {
+            fields.push(state.map_or("unknown", State::word));
+        }
+        fields.join(separator) + "\n"
+    };
     Ok(Answer {
         data: listed.iter().map(line).collect(),
         ..Answer::default()

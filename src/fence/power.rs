@@ -85,6 +85,9 @@ pub(crate) trait FenceDevice {
     fn pace(&self) -> (Duration, Duration) {
         Limits::STEPS
     }
+
+    /// Ends the session on the device, if there is one. A failure does not change the result of the action.
+    fn log_out(&mut self, _: Deadline) {}
 }
 
 /// A backend keeps so much of its time to end in good order.

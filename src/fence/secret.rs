@@ -6,29 +6,34 @@ use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
-const FILE: &str = "password_file";
-const SCRIPT: &str = "password_script";
-
 /// None when none is configured.
 pub(crate) fn password(values: &Values, deadline: Deadline) -> Result<Option<String>> {
-    if let Some(path) = values.path(FILE) {
-        return files::read_secret(FILE, &path).map(Some);
+    read("password", values, deadline)
+}
+
+/// The secret from the options `NAME_file`, `NAME_script` or `NAME`.
+pub(crate) fn read(name: &str, values: &Values, deadline: Deadline) -> Result<Option<String>> {
+    let (file, script) = (format!("{name}_file"), format!("{name}_script"));
+    if let Some(path) = values.path(&file) {
+        return files::read_secret(&file, &path).map(Some);
     }
-    let Some(path) = values.path(SCRIPT) else {
-        return Ok(values.text("password").map(str::to_owned));
+    let Some(path) = values.path(&script) else {
+        return Ok(values.text(name).map(str::to_owned));
     };
     if !path.is_absolute() {
         let given = path.display().to_string();
         return Err(Error::parameter(
-            SCRIPT,
+            &script,
             &given,
             "must be an absolute path of a program",
         ));
     }
     // Never shown, neither the secret nor what else the program says.
-    let output = Command::new(path.display().to_string()).run(deadline).during(SCRIPT)?;
+    let output = Command::new(path.display().to_string())
+        .run(deadline)
+        .during(script.as_str())?;
     if !output.status.success() {
-        let text = format!("{SCRIPT} {} ended with {}", path.display(), output.status);
+        let text = format!("{script} {} ended with {}", path.display(), output.status);
         return Err(Error::State(text));
     }
     Ok(Some(output.stdout.trim_end().to_owned()))

@@ -41,7 +41,7 @@ pub(crate) struct AnnounceTo {
 }
 
 /// Whether a stop resets the connections of clients. Read apart from the other parameters, because a stop also works when those
-/// are not valid.
+/// are not valid. "kernel" and "packets" mean true.
 pub(crate) fn reset(params: Params<'_>) -> bool {
     params.boolean("reset_connections").unwrap_or(true)
 }
@@ -182,6 +182,7 @@ fn cloud(params: Params<'_>) -> Result<Option<Settings>> {
     Ok(Some(Settings {
         provider: provider.to_owned(),
         token_file: params.text("token_file").map(PathBuf::from),
+        server_id: params.integer("server_id")?,
         api_url: params.text("api_url").map(str::to_owned),
         metadata_url: params.text("metadata_url").map(str::to_owned),
         authorities: params.text("ssl_cacert").map(PathBuf::from),

@@ -15,6 +15,8 @@ pub(crate) enum Kind {
     Path,
     Integer,
     Boolean,
+    /// A boolean, or one of these words.
+    BooleanOr(&'static [&'static str]),
     /// `500ms`, `5s`, `2min`, or a plain number of seconds.
     Time,
     Choice(&'static [&'static str]),
@@ -69,6 +71,7 @@ impl Param {
             Kind::Path => value.starts_with('/'),
             Kind::Integer => value.parse::<u64>().is_ok(),
             Kind::Boolean => is_boolean(value),
+            Kind::BooleanOr(words) => is_boolean(value) || words.contains(&value),
             Kind::Time => parse_time(value).is_some(),
             Kind::Choice(words) => words.contains(&value),
             Kind::Port => value.parse::<u16>().is_ok_and(|port| port != 0),
@@ -86,7 +89,7 @@ impl Param {
             Kind::Text => "any text".to_owned(),
             Kind::Path => "must be an absolute path".to_owned(),
             Kind::Integer => "must be a whole number, 0 or greater".to_owned(),
-            Kind::Boolean => "must be true or false".to_owned(),
+            Kind::Boolean | Kind::BooleanOr(_) => "must be true or false".to_owned(),
             Kind::Time => "must be a time such as 500ms, 5s or 2min".to_owned(),
             Kind::Choice(words) => format!("must be one of: {}", words.join(", ")),
             Kind::Port => "must be a port, 1 to 65535".to_owned(),

@@ -71,6 +71,11 @@ pub(crate) struct Agent {
 
 impl Agent {
     pub(crate) fn playing(kind: &Kind) -> Agent {
+        Agent::with_accounts(kind, "")
+    }
+
+    /// `accounts` are more lines for snmpd.conf.
+    pub(crate) fn with_accounts(kind: &Kind, accounts: &str) -> Agent {
         let Kind(id, state, switch, label, numbers) = kind;
         let script = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fence/pdu.sh");
         let numbers = numbers.map(|number| number.to_string()).join(" ");
@@ -79,7 +84,8 @@ impl Agent {
         let tree = tree.join(".");
         Agent::start(|directory| {
             format!(
-                "sysObjectID {id}\npass_persist {tree} /bin/bash {} {directory} {state} {switch} {label} {numbers}\n",
+                "{accounts}\nsysObjectID {id}\n\
+                 pass_persist {tree} /bin/bash {} {directory} {state} {switch} {label} {numbers}\n",
                 script.display()
             )
         })

@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::time::Duration;
 
-use super::board::{Board, reply};
+use super::board::{Asked, Board, Reply, reply};
 use super::emulator::{Emulator, NODES, ask_at, certificate};
 use super::harness::Ended;
 
@@ -82,7 +82,7 @@ fn a_board_is_believed_by_authority_or_by_its_very_certificate() {
     assert_eq!(ask(&format!("ssl_pin={pin}")).code(), 0);
     assert_eq!(ask("ssl_insecure=1").code(), 0);
     let wrong = pin.replace(|c: char| c.is_ascii_digit(), "0");
-    for more in ["", &format!("ssl_pin={wrong}")] {
+    for more in ["", "ssl_insecure=1\nssl_secure=1", &format!("ssl_pin={wrong}")] {
         let ended = ask(more);
         assert_eq!(ended.code(), 1, "{more}");
     }
@@ -227,4 +227,67 @@ fn a_board_that_never_answers_holds_nobody() {
         assert!(ended.stderr.contains("timed out"), "{}", ended.stderr);
         assert!(ended.took < Duration::from_secs(20), "{:?}", ended.took);
     }
+}
+
+/// A board with sessions: the first token is good for three requests only.
+fn with_sessions(asked: &Asked, before: usize) -> Reply {
+    let sessions = "/redfish/v1/SessionService/Sessions";
+    if asked.line == format!("POST {sessions}") {
+        let good = asked.body.contains(r#""UserName":"admin""#) && asked.body.contains(r#""Password":"s3cret""#);
+        let place = format!("https://board.example{sessions}/{before}");
+        let headers = vec![("X-Auth-Token", format!("token-{before}")), ("Location", place)];
+        return if good {
+            (201, headers, "{}".to_owned())
+        } else {
+            reply(401, "")
+        };
+    }
+    if !asked.headers.contains("x-auth-token: token-") || (asked.headers.contains("token-0\r") && before > 3) {
+        return reply(401, "");
+    }
+    match asked.line.as_str() {
+        line if line.starts_with("DELETE") => reply(204, ""),
+        line if line.starts_with("POST") => reply(204, ""),
+        _ => reply(200, &system(if before < 6 { "On" } else { "Off" })),
+    }
+}
+
+#[test]
+fn a_session_is_opened_renewed_and_closed() {
+    let board = Board::answering(with_sessions);
+    assert_eq!(
+        off_at(&board, "redfish_auth=session\npower_timeout=20\nlogin_timeout=5").code(),
+        0
+    );
+    assert_eq!(board.count("POST /redfish/v1/SessionService"), 2, "{:?}", board.asked());
+    assert_eq!(
+        board.count("DELETE /redfish/v1/SessionService/Sessions/"),
+        1,
+        "{:?}",
+        board.asked()
+    );
+    assert!(
+        board
+            .asked()
+            .iter()
+            .all(|asked| !asked.headers.contains("authorization:"))
+    );
+    let refused = off_at(&board, "redfish_auth=session\npassword=wrong");
+    assert_eq!(refused.code(), 1);
+    assert!(refused.stderr.contains("set redfish_auth=basic"), "{}", refused.stderr);
+}
+
+#[test]
+fn the_address_may_be_the_plug_and_may_be_limited_to_one_ip_version() {
+    let board = Board::answering(|_, _| reply(200, &system("Off")));
+    let options = "ssl=0\nip=\nport_as_ip=1\nsystems_uri=/redfish/v1/Systems/1";
+    let status = |plug: &str, more: &str| ask_at(board.port, "status", plug, &format!("{options}\nnodename=1\n{more}"));
+    assert_eq!(status("127.0.0.1", "").code(), 2);
+    assert_eq!(status("localhost", "inet4_only=1").code(), 2);
+    let refused = status("127.0.0.1", "inet6_only=1");
+    assert_eq!(refused.code(), 1);
+    assert!(refused.stderr.contains("inet6_only"), "{}", refused.stderr);
+    let monitor = ask_at(board.port, "monitor", "", options);
+    assert_eq!(monitor.code(), 0);
+    assert!(monitor.stderr.contains("no device was checked"), "{}", monitor.stderr);
 }

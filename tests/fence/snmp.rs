@@ -95,7 +95,7 @@ fn a_configuration_that_others_can_read_is_refused() {
     for (access, word) in [
         (access.as_str(), "mode 0644"),
         ("snmp_conf=/nowhere", "/nowhere/snmp.conf"),
-        ("snmp_conf=", "absolute path"),
+        ("snmp_conf=relative", "absolute path"),
     ] {
         let ended = pdu.ask("status", "1", access);
         assert_eq!(ended.code(), 1, "{access}");

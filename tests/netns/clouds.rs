@@ -314,3 +314,13 @@ fn stop_needs_no_cloud() {
         droplet.run("monitor", &[]).ends_with(7);
     });
 }
+
+#[test]
+fn server_id_replaces_the_id_from_the_metadata_service() {
+    each(|droplet| {
+        droplet.run("start", &[("server_id", "101")]).ends_with(0);
+        droplet.run("stop", &[]).ends_with(0);
+        let no_metadata = [("server_id", "101"), ("metadata_url", "http://127.0.0.1:1")];
+        droplet.run("start", &no_metadata).ends_with(0);
+    });
+}

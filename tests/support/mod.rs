@@ -122,14 +122,14 @@ impl Call {
     }
 
     /// Runs where `/var/lib/baton` and `/run/baton` are directories of its own: several nodes on one machine. So are
-    /// those of `/etc/resolv.conf`, `/etc/hosts` and the system's authorities that `own` has.
+    /// those of `/etc/resolv.conf`, `/etc/hosts`, `/etc/nsswitch.conf` and the system's authorities that `own` has.
     pub(crate) fn on_machine(mut self, own: &Path) -> Call {
         for directory in ["/var/lib/baton", "/run/baton"] {
             std::fs::create_dir_all(directory).unwrap();
             std::fs::create_dir_all(own.join(directory.trim_start_matches('/'))).unwrap();
         }
         let script = "set -e; own=$1; shift; for at in /var/lib/baton /run/baton /etc/resolv.conf /etc/hosts \
-            /etc/ssl/certs/ca-certificates.crt; do [ ! -e $own$at ] || mount --bind $own$at $at; done; exec \"$@\"";
+            /etc/nsswitch.conf /etc/ssl/certs/ca-certificates.crt; do [ ! -e $own$at ] || mount --bind $own$at $at; done; exec \"$@\"";
         let base_name = Path::new(&self.arg0).file_name().unwrap().to_str().unwrap();
         let mut called = own.join(base_name);
         if !called.exists() {

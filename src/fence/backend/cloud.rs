@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::Backend;
+use super::{Backend, dns_cache};
 use crate::cloud::{self, Access, Action, Answer, Cloud, CloudApi, Failure, Machine, Metadata, Power};
 use crate::error::{Error, Result};
 use crate::fence::options::{FenceOption, Kind, Options, Values};
@@ -43,6 +43,12 @@ pub(super) const BACKEND: Backend = Backend {
             "Where a machine asks about itself (clouds)",
         )
         .default("http://169.254.169.254"),
+        FenceOption::new(
+            "state_dir",
+            Kind::Text("path"),
+            "Directory that caches the API's addresses, for fencing while DNS is down (clouds)",
+        )
+        .default("/var/lib/baton/fence"),
     ],
     open: |options, deadline| Ok(Box::new(Machines::new(options, deadline)?)),
 };
@@ -68,9 +74,15 @@ impl Machines {
         let values = &options.values;
         let name = values.text("backend").unwrap_or_default();
         let cloud = cloud::find(name).ok_or_else(|| Error::parameter("backend", name, "must be a cloud"))?;
+        let api = let_in(cloud, values, deadline)?;
+        let cache = values
+            .path("state_dir")
+            .unwrap_or_default()
+            .join(format!("{name}.json"));
+        dns_cache::resolve(&api.client().server, &cache, deadline);
         Ok(Machines {
             cloud,
-            api: let_in(cloud, values, deadline)?,
+            api,
             metadata: Metadata::at(values.text("metadata_url"))?,
             pause: None,
             orders: BTreeMap::new(),

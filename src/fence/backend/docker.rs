@@ -32,7 +32,7 @@ pub(super) const BACKEND: Backend = Backend {
         "Unix socket of the Docker Engine, if no ip is set (docker)",
     )
     .default("/run/docker.sock")],
-    open: |options, _| Ok(Box::new(Docker::new(options)?)),
+    open: |options, deadline| Ok(Box::new(Docker::new(options, deadline)?)),
 };
 
 struct Docker {
@@ -91,8 +91,8 @@ struct Entry {
 }
 
 impl Docker {
-    fn new(options: &Options) -> Result<Docker> {
-        let server = match address::server(&options.values, 2376, 2375)? {
+    fn new(options: &Options, deadline: Deadline) -> Result<Docker> {
+        let server = match address::server(&options.values, 2376, 2375, deadline)? {
             Some(server) => server,
             None => Server::unix(&socket(&options.values)?),
         };

@@ -1,6 +1,8 @@
 //! The devices. Each is one file with a [`Backend`], and one name here.
 
 mod address;
+mod dns_cache;
+mod snmp_credentials;
 
 use super::options::{FenceOption, Options};
 use super::power::FenceDevice;

@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
+use super::snmp_credentials::{self, Credentials};
 use super::{Backend, address};
 use crate::error::{Error, Result};
-use crate::fence::options::{FenceOption, Kind, Options};
+use crate::fence::options::Options;
 use crate::fence::power::{FenceDevice, Listed, State, Status};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
-use crate::sys::files;
 
 const SYS_OBJECT_ID: &str = ".1.3.6.1.2.1.1.2.0";
 const PORT: u16 = 161;
@@ -94,14 +94,10 @@ const MODELS: [Model; 5] = [
 pub(super) const BACKEND: Backend = Backend {
     names: &["snmp_pdu"],
     about: "switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite and CyberPower, through net-snmp (package snmp). The \
-            device says itself what it is; any other is refused. A plug is an outlet's number. How to be let in is said by \
-            net-snmp's own snmp.conf (snmp_conf): defVersion, defSecurityName, defSecurityLevel, defAuthPassphrase and so \
-            on, or defCommunity. Only version 3 with authPriv hides what is needed to switch every outlet.",
-    options: &[FenceOption::new(
-        "snmp_conf",
-        Kind::Text("path"),
-        "Directory with an snmp.conf for the device, mode 0600, owned by root (snmp_pdu)",
-    )],
+            device says itself what it is; any other is refused. A plug is an outlet's number. The credentials are community, or \
+            snmp_version=3 with username, password and snmp_priv_passwd, or an snmp.conf of net-snmp (snmp_conf). Only \
+            version 3 with authPriv hides what is needed to switch every outlet.",
+    options: snmp_credentials::OPTIONS,
     open: |options, deadline| Ok(Box::new(Pdu::new(options, deadline)?)),
 };
 
@@ -109,7 +105,7 @@ struct Pdu {
     name: String,
     /// As net-snmp takes it.
     address: String,
-    configuration: String,
+    credentials: Credentials,
     /// Once the device said what it is.
     model: Option<&'static Model>,
 }
@@ -117,18 +113,11 @@ struct Pdu {
 impl Pdu {
     fn new(options: &Options, deadline: Deadline) -> Result<Pdu> {
         let values = &options.values;
-        let directory = values.path("snmp_conf").unwrap_or_default();
-        let configuration = directory.display().to_string();
-        if !directory.is_absolute() {
-            let allowed = "must be the absolute path of a directory with an snmp.conf for the device";
-            return Err(Error::parameter("snmp_conf", &configuration, allowed));
-        }
-        files::read_secret("snmp_conf", &directory.join("snmp.conf"))?;
         let (host, at) = address::found(values, PORT, deadline)?;
         Ok(Pdu {
             name: format!("the device at {host}"),
             address: format!("{}:{at}", if at.is_ipv4() { "udp" } else { "udp6" }),
-            configuration,
+            credentials: Credentials::from(values, deadline)?,
             model: None,
         })
     }
@@ -138,7 +127,7 @@ impl Pdu {
             // In numbers. What is lost on the way is sent again, until our own deadline.
             .args(["-One", "-r", "3600", &self.address])
             .args(words.iter().copied())
-            .variable("SNMPCONFPATH", &self.configuration)
+            .variable("SNMPCONFPATH", &self.credentials.directory.to_string_lossy())
             // It needs no descriptions of devices, and has nothing to keep.
             .variable("MIBS", "")
             .variable("MIBDIRS", "")
@@ -190,7 +179,7 @@ impl Pdu {
         if LASTING.iter().any(|words| said.contains(words)) {
             return Error::State(format!(
                 "{} has no outlet there, or does not let us switch it ({said}); that is no proof that the node is off: check \
-                 plug, pcmk_host_map and snmp.conf",
+                 plug, pcmk_host_map and the credentials",
                 self.name
             ));
         }

@@ -2,6 +2,7 @@
 //!
 //! Names are those of fence-agents where there is one, so that a configuration carries over.
 
+pub(super) mod obsolete;
 mod table;
 mod values;
 
@@ -122,9 +123,9 @@ pub(crate) fn on_command_line(name: &str) -> String {
     name.replace('_', "-")
 }
 
-/// Every option: those that several backends share, then those that one backend needs.
+/// Every option: those that several backends share, then those that one backend needs, then the obsolete ones.
 pub(crate) fn all() -> impl Iterator<Item = &'static FenceOption> {
-    table::SHARED.iter().chain(backend::options())
+    table::SHARED.iter().chain(backend::options()).chain(obsolete::OPTIONS)
 }
 
 /// The option of this name, or that once had it.
@@ -144,11 +145,12 @@ pub(crate) enum Action {
     ValidateAll,
     Diag,
     Metadata,
+    Manpage,
 }
 
 impl Action {
     /// Each with its name, and what it does.
-    pub(crate) const ALL: [(Action, &'static str, &'static str); 10] = [
+    pub(crate) const ALL: [(Action, &'static str, &'static str); 11] = [
         (Action::On, "on", "Switches all plugs on and waits until they say so."),
         (Action::Off, "off", "Switches all plugs off and proves it."),
         (
@@ -179,6 +181,7 @@ impl Action {
             "metadata",
             "Prints what Pacemaker wants to know of this agent.",
         ),
+        (Action::Manpage, "manpage", "Prints the manual page."),
     ];
 
     pub(crate) fn parse(word: &str) -> Result<Action> {
@@ -207,7 +210,8 @@ impl Action {
             | Action::Monitor
             | Action::ValidateAll
             | Action::Diag
-            | Action::Metadata => false,
+            | Action::Metadata
+            | Action::Manpage => false,
         }
     }
 }
@@ -244,6 +248,12 @@ impl Options {
             verbose: values.flag("verbose")?,
             values: values.clone(),
         })
+    }
+
+    /// Whether the plug is the device's address, and this action names no plug. Pacemaker's monitor never does.
+    pub(crate) fn has_no_device(&self) -> Result<bool> {
+        let has_no_address = self.plugs.is_empty() && self.values.text("ip").is_none();
+        Ok(has_no_address && self.action != Action::Diag && self.values.flag("port_as_ip")?)
     }
 }
 

@@ -48,6 +48,21 @@ pub(super) const SHARED: &[FenceOption] = &[
     FenceOption::new("delay", Kind::Seconds, "Wait before off and reboot").default("0"),
     FenceOption::new("quiet", Kind::Boolean, "No words about success on stdout").short('q'),
     FenceOption::new("verbose", Kind::Boolean, "Every exchange with the device on stderr").short('v'),
+    FenceOption::new(
+        "debug_file",
+        Kind::Text("path"),
+        "Append every exchange with the device to this file",
+    )
+    .short('D')
+    .replaces("debug"),
+    FenceOption::new("plug_separator", Kind::Text("char"), "Separator between several plugs").default(","),
+    FenceOption::new(
+        "separator",
+        Kind::Text("char"),
+        "Field separator of list and list-status",
+    )
+    .default(",")
+    .short('C'),
     // Devices in the network
     FenceOption::new(
         "ip",
@@ -57,6 +72,13 @@ pub(super) const SHARED: &[FenceOption] = &[
     .short('a')
     .replaces("ipaddr"),
     FenceOption::new("ipport", Kind::Integer("port"), "Its port, if it is not the usual one").short('u'),
+    FenceOption::new(
+        "port_as_ip",
+        Kind::Boolean,
+        "Use the plug as the device's address, unless ip is set",
+    ),
+    FenceOption::new("inet4_only", Kind::Boolean, "Connect to the device over IPv4 only").short('4'),
+    FenceOption::new("inet6_only", Kind::Boolean, "Connect to the device over IPv6 only").short('6'),
     FenceOption::new("username", Kind::Text("name"), "Account on the device")
         .short('l')
         .replaces("login"),
@@ -80,6 +102,11 @@ pub(super) const SHARED: &[FenceOption] = &[
     .short('S')
     .replaces("passwd_script"),
     FenceOption::new("ssl", Kind::Boolean, "Encrypted connection; always, unless this is 0").short('z'),
+    FenceOption::new(
+        "ssl_secure",
+        Kind::Boolean,
+        "Verify the device's certificate, even if ssl_insecure is set",
+    ),
     FenceOption::new(
         "ssl_insecure",
         Kind::Boolean,

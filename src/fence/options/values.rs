@@ -113,10 +113,11 @@ impl Values {
         node.is_some() && self.text("plug").is_none_or(|plug| node == Some(plug))
     }
 
-    pub(super) fn plugs(&self) -> Vec<String> {
+    pub(crate) fn plugs(&self) -> Vec<String> {
         let mut plugs: Vec<String> = Vec::new();
         let named = self.text("plug").or_else(|| self.given(NODE_NAME)).unwrap_or_default();
-        for plug in named.split(',').map(str::trim).filter(|plug| !plug.is_empty()) {
+        let separator = self.text("plug_separator").unwrap_or(",");
+        for plug in named.split(separator).map(str::trim).filter(|plug| !plug.is_empty()) {
             if !plugs.iter().any(|known| known == plug) {
                 plugs.push(plug.to_owned());
             }

@@ -111,7 +111,7 @@ impl FenceDevice for Fake {
 macro_rules! logged {
     ($($name:ident -> $result:ty)*) => {
         $(fn $name(backend: &mut Fake, plugs: &[String], limits: &Limits) -> $result {
-            super::$name(&mut LoggedDevice { backend, verbose: false }, plugs, limits)
+            super::$name(&mut LoggedDevice { backend, verbose: false, debug_file: None }, plugs, limits)
         })*
     };
 }

@@ -23,6 +23,7 @@ pub(crate) use bring::bring;
 pub(crate) struct Settings {
     pub(crate) provider: String,
     pub(crate) token_file: Option<PathBuf>,
+    pub(crate) server_id: Option<u64>,
     pub(crate) api_url: Option<String>,
     pub(crate) metadata_url: Option<String>,
     pub(crate) authorities: Option<PathBuf>,
@@ -32,6 +33,8 @@ pub(crate) struct Settings {
 pub(crate) struct Provider {
     pub(crate) cloud: &'static dyn Cloud,
     metadata: Metadata,
+    /// This machine's id, if it is configured.
+    server_id: Option<u64>,
 }
 
 impl Provider {
@@ -62,6 +65,9 @@ impl Provider {
     }
 
     fn own_id(&self, deadline: Deadline) -> Result<String> {
+        if let Some(id) = self.server_id {
+            return Ok(id.to_string());
+        }
         let look = |exchange| self.cloud.own_id(&self.metadata, exchange).map(Some);
         cloud::patiently("this machine's id", deadline, look).during("asking the metadata service")
     }
@@ -78,7 +84,11 @@ pub(crate) fn open(config: &Config) -> Result<Option<Provider>> {
         return Ok(None);
     };
     let metadata = Metadata::at(settings.metadata_url.as_deref())?;
-    Ok(Some(Provider { cloud, metadata }))
+    Ok(Some(Provider {
+        cloud,
+        metadata,
+        server_id: settings.server_id,
+    }))
 }
 
 /// Whether the API says that the address is here.

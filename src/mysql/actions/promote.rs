@@ -126,7 +126,8 @@ fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candi
                 _ => return Ok(Ruling::Refused(reason)),
             }
         }
-        if deadline.expired() {
+        let stall_limit = resource.config.apply_stall_timeout.unwrap_or(Duration::MAX);
+        if deadline.expired() || standstill.min(deadline.age()) > stall_limit {
             return Ok(Ruling::Refused(Reason::StillExecuting(awaited)));
         }
         // A transaction that takes long need not be checked so often.

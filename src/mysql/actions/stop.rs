@@ -73,9 +73,7 @@ fn complete(context: &Context) -> Result<()> {
 fn withdraw(context: &Context, cluster: &Cluster) -> Result<()> {
     let params = context.parameters(Strictness::DefaultForReloadable);
     let score = cluster.withdraw_score();
-    let reader = params
-        .text("reader_attribute")
-        .map_or(Ok(()), |name| cluster.set_attribute(name, "0"));
+    let reader = cluster.set_reader_attribute(params.text("reader_attribute"), "0");
     let fact = |what| host::fact(&context.instance, what);
     let position = cluster.delete_private(&fact("position"));
     let acker = cluster.publish_private(&fact("acker"), None);

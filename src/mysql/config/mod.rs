@@ -44,6 +44,7 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("trusted_accounts", Kind::Text, ""),
     Param::new("reader_attribute", Kind::Text, ""),
     Param::new("alone_after", Kind::Time, "20s"),
+    Param::new("apply_stall_timeout", Kind::Time, ""),
     Param::new("hang_timeout", Kind::Time, "3s"),
     Param::new("write_timeout", Kind::Time, "5s"),
 ];
@@ -107,6 +108,8 @@ pub(crate) struct Config {
     pub(crate) event_scheduler: bool,
     /// How long commits wait for an acknowledgement before the primary runs alone.
     pub(crate) alone_after: Duration,
+    /// How long a promotion may make no progress; none: until its timeout.
+    pub(crate) apply_stall_timeout: Option<Duration>,
     /// How long a server may take for an answer before its monitor fails.
     pub(crate) hang_timeout: Duration,
     /// How long a primary may take for a write before its monitor fails.
@@ -175,6 +178,7 @@ impl Config {
             rebuilds: text("on_divergence") == "rebuild",
             event_scheduler: params.boolean("event_scheduler")?,
             alone_after: time("alone_after")?,
+            apply_stall_timeout: params.time("apply_stall_timeout")?,
             hang_timeout: time("hang_timeout")?,
             write_timeout: time("write_timeout")?,
             mistake: context.parameters(Strictness::RefuseAll).mistake(),

@@ -179,11 +179,9 @@ impl ClusterState for Host<'_> {
     }
 
     fn set_readable(&self, readable: bool) -> Result<()> {
-        let Some(name) = &self.config.reader_attribute else {
-            return Ok(());
-        };
+        let name = self.config.reader_attribute.as_deref();
         let value = if readable { "1" } else { "0" };
-        self.tell(|cluster| cluster.set_attribute(name, value))
+        self.tell(|cluster| cluster.set_reader_attribute(name, value))
     }
 
     fn publish_condition(&self, condition: Option<&Condition>) -> Result<()> {

@@ -25,6 +25,7 @@ pub(crate) use answer::Response;
 pub(crate) enum Method {
     Get,
     Post,
+    Delete,
 }
 
 impl Method {
@@ -32,6 +33,7 @@ impl Method {
         match self {
             Method::Get => "GET",
             Method::Post => "POST",
+            Method::Delete => "DELETE",
         }
     }
 }
@@ -166,6 +168,21 @@ impl Server {
     /// For messages: a path, or `host[:port]`.
     pub(crate) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// The host and port of a server on the network.
+    pub(crate) fn host(&self) -> Option<(&str, u16)> {
+        match &self.at {
+            At::Unix(_) => None,
+            At::Network(network) => Some((&network.host, network.port)),
+        }
+    }
+
+    /// Connects to these addresses instead of resolving the host name. Must be called before the first request.
+    pub(crate) fn use_addresses(&self, addresses: Vec<SocketAddr>) {
+        if let At::Network(network) = &self.at {
+            network.addresses.get_or_init(|| addresses);
+        }
     }
 
     /// Whether nobody else can read what is sent to the server: it is reached over TLS, or on this machine.

@@ -164,8 +164,12 @@ pub(super) fn ipv4_in_use(agent: Agent, lan: &Lan) -> Seen {
 
 /// A client that waits for an answer that will not come.
 pub(super) fn connections_reset(agent: Agent, lan: &Lan) -> Seen {
-    for (ip, bind) in [(VIP, "0.0.0.0:3306"), (VIP, "[::]:3307"), (VIP6, "[::]:3308")] {
-        let parameters = [("ip", ip), ONCE, NODAD];
+    for (ip, bind, reset) in [
+        (VIP, "0.0.0.0:3306", ""),
+        (VIP, "[::]:3307", "kernel"),
+        (VIP6, "[::]:3308", "packets"),
+    ] {
+        let parameters = [("ip", ip), ONCE, NODAD, ("reset_connections", reset)];
         agent.run(&lan.a, "start", &parameters).ends_with(0);
         let listener = lan.a.inside(|| TcpListener::bind(bind).unwrap());
         let at: std::net::SocketAddr = bind.parse().unwrap();

@@ -3,10 +3,9 @@
 //! A plug is a system's id, the last part of its path. When systems_uri names the one system, the plug or the node's
 //! name must be its id or its name. Several systems of one board are several plugs: the wrong one is never guessed.
 
+mod login;
 mod model;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
@@ -14,9 +13,9 @@ use super::{Backend, address};
 use crate::error::{Error, Result};
 use crate::fence::options::{FenceOption, Kind, NODE_NAME, Options};
 use crate::fence::power::{FenceDevice, Listed, State, Status};
-use crate::fence::secret;
 use crate::sys::deadline::Deadline;
 use crate::sys::http::{Method, Request, Response, Server};
+use login::Login;
 use model::{Collection, Root, System, last, local, said};
 
 pub(super) const BACKEND: Backend = Backend {
@@ -33,6 +32,12 @@ pub(super) const BACKEND: Backend = Backend {
             Kind::Text("path"),
             "Path of the node's system, if it is not found under its id; for one plug only (redfish)",
         ),
+        FenceOption::new(
+            "redfish_auth",
+            Kind::Select("kind", &["basic", "session"]),
+            "Send the password with each request, or log in to a session (redfish)",
+        )
+        .default("basic"),
     ],
     open: |options, deadline| Ok(Box::new(Redfish::new(options, deadline)?)),
 };
@@ -40,7 +45,7 @@ pub(super) const BACKEND: Backend = Backend {
 struct Redfish {
     server: Server,
     root: String,
-    authorization: String,
+    login: Login,
     system: Option<String>,
     /// The node's name, as Pacemaker passes it.
     node: Option<String>,
@@ -56,27 +61,30 @@ impl Redfish {
             return Err(Error::parameter("systems_uri", system.unwrap_or_default(), allowed));
         }
         let missing = || Error::parameter("ip", "", "must be the address of the management board");
-        let server = address::server(values, 443, 80)?.ok_or_else(missing)?;
-        let user = values.text("username").unwrap_or_default();
-        let password = secret::password(values, deadline)?.unwrap_or_default();
+        let server = address::server(values, 443, 80, deadline)?.ok_or_else(missing)?;
+        let root = path("redfish_uri", values.text("redfish_uri").unwrap_or_default())?;
         Ok(Redfish {
             warnings: address::warnings(values, &server),
             server,
-            root: path("redfish_uri", values.text("redfish_uri").unwrap_or_default())?,
-            authorization: format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))),
+            login: Login::new(values, &root, deadline)?,
+            root,
             system: system.map(|text| path("systems_uri", text)).transpose()?,
             node: values.given(NODE_NAME).map(str::to_owned),
         })
     }
 
     fn send(&self, method: Method, target: &str, body: Option<&[u8]>, deadline: Deadline) -> Result<Response> {
+        let (header, value) = self.login.header(&self.server, deadline)?;
         let request = Request {
-            headers: &[("Authorization", &self.authorization)],
+            headers: &[(header, &value)],
             body,
             ..Request::new(method, target)
         };
         let response = self.server.send(&request, deadline)?;
         match response.status {
+            401 if self.login.discard_session() => {
+                Err(self.unexpected(method, target, "status 401: the session has expired".to_owned()))
+            }
             401 | 403 => Err(Error::NoPermission {
                 what: format!("{} {target} at {}", method.word(), self.server.name()),
                 hint: format!(
@@ -214,6 +222,10 @@ impl FenceDevice for Redfish {
 
     fn warnings(&self) -> Vec<String> {
         self.warnings.clone()
+    }
+
+    fn log_out(&mut self, deadline: Deadline) {
+        self.login.log_out(&self.server, deadline);
     }
 }
 
