@@ -37,6 +37,8 @@ mod diverged;
 mod facts;
 #[path = "replication/failover.rs"]
 mod failover;
+#[path = "replication/observation.rs"]
+mod observation;
 #[path = "replication/received.rs"]
 mod received;
 #[path = "replication/repaired.rs"]
@@ -45,5 +47,7 @@ mod repaired;
 mod restored;
 #[path = "replication/rows.rs"]
 mod rows;
+#[path = "replication/sql.rs"]
+mod sql;
 #[path = "replication/switchover.rs"]
 mod switchover;

@@ -14,6 +14,14 @@ use crate::sys::deadline::Deadline;
 use crate::sys::limit::within;
 use crate::sys::resolve;
 
+/// Every session variable that baton's statements depend on. MariaDB executes the first comment, MySQL the second.
+const SESSION: [&str; 2] = [
+    "SET NAMES utf8mb4, sql_mode='', autocommit=1, completion_type=NO_CHAIN, sql_safe_updates=0, sql_big_selects=1, \
+     sql_select_limit=18446744073709551615, sql_quote_show_create=1, wait_timeout=28800 \
+     /*M! , max_statement_time=0 */ /*!80000 , max_execution_time=0 */",
+    "SET SESSION TRANSACTION READ WRITE",
+];
+
 /// Where a server is reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Address {
@@ -176,7 +184,7 @@ impl Connection {
             .tcp_connect_timeout(Some(limit))
             .max_allowed_packet(Some(1 << 24))
             .stmt_cache_size(Some(0))
-            .init(vec!["SET sql_mode=''"]);
+            .init(SESSION.to_vec());
         options = match address {
             Address::Socket(path) => options.socket(Some(path.display().to_string())),
             Address::Tcp { host, port } => options.ip_or_hostname(Some(host)).tcp_port(*port),

@@ -17,6 +17,7 @@ pub(crate) mod history;
 mod host;
 mod node;
 pub(crate) mod overview;
+mod readings;
 pub(crate) mod repair;
 mod replication;
 mod resource;
@@ -57,6 +58,7 @@ pub(crate) const AGENT: Agent = Agent {
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     match arguments.first() {
         Some(word) if word == upgrade::ACTION => upgrade::main(),
+        Some(word) if word == readings::ACTION => readings::main(arguments.get(1)),
         Some(_) | None => copy::main(arguments).unwrap_or_else(|| ocf::serve(&AGENT, arguments)),
     }
 }

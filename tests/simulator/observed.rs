@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::server::{Applier, Fake, Gtid, Link, Receiver, entry};
 use super::world::NAMES;
-use crate::mysql::gtid::GtidState;
 use crate::mysql::gtid::mariadb::{self, GtidList};
+use crate::mysql::gtid::{GtidState, Position};
 use crate::mysql::state::NO_FALLBACK_MS;
 use crate::mysql::state::{self, Disk, RelayLog, SemiSync, Thread, ThreadError};
 
@@ -33,6 +33,7 @@ impl Fake {
                 applied: list(self.applied),
                 received: list(self.link.as_ref().and_then(|link| link.received)),
             }),
+            purged: Position::default(),
             keeps_relay_log: false,
             relay_log: RelayLog {
                 since: 0,
@@ -84,6 +85,7 @@ impl Fake {
             applier_error: (link.applier == Applier::Failed).then(|| error(1950)),
             lag: (running && link.applier == Applier::Running).then_some(lag),
             filter: None,
+            applier_thread: None,
         }
     }
 }

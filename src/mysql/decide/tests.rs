@@ -57,6 +57,7 @@ pub(crate) fn link() -> Link {
         applier_error: None,
         lag: Some(Duration::ZERO),
         filter: None,
+        applier_thread: None,
     }
 }
 
@@ -77,6 +78,7 @@ pub(crate) fn server() -> Server {
         binlog_base: "/var/lib/mysql/binlog".to_owned(),
         binlog_position: list("0-1-5"),
         gtids: gtids("0-1-5", "0-1-5", "0-1-5"),
+        purged: Position::default(),
         keeps_relay_log: false,
         relay_log: relay_log(&[7, 8]),
         has_data: true,

@@ -131,7 +131,7 @@ fn has_data(connection: &mut Connection, server: &Server) -> Result<bool> {
 fn first_lock(connection: &mut Connection, queries: [&str; 2]) -> Result<Option<String>> {
     for query in queries {
         if let Some(row) = connection.rows(query)?.first() {
-            return Ok(row.get(&["lock"]).map(str::to_owned));
+            return Ok(Some(row.text(&["lock"])?.to_owned()));
         }
     }
     Ok(None)

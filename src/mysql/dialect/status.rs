@@ -22,30 +22,34 @@ impl Named<'_> {
         })
     }
 
-    pub(crate) fn is_on(&self, names: &[&str]) -> bool {
-        self.get(names)
-            .is_some_and(|value| ["1", "on", "yes"].contains(&value.to_ascii_lowercase().as_str()))
+    /// A value that the server must have: a default would hide a query that finds nothing.
+    pub(crate) fn text(&self, names: &[&str]) -> Result<&str> {
+        self.get(names).ok_or_else(|| unexpected(names, "no value"))
+    }
+
+    pub(crate) fn is_on(&self, names: &[&str]) -> Result<bool> {
+        Ok(["1", "on", "yes"].contains(&self.text(names)?.to_ascii_lowercase().as_str()))
     }
 
     pub(crate) fn number(&self, names: &[&str]) -> Result<u64> {
-        let text = self.get(names).unwrap_or("");
-        text.parse().map_err(|_| Error::Unexpected {
-            from: format!("the server, {}", names.join(" or ")),
-            got: format!("\"{text}\""),
-        })
+        let text = self.text(names)?;
+        text.parse().map_err(|_| unexpected(names, text))
     }
 
-    /// A counter; 0 where the server does not have it.
     pub(crate) fn count(&self, name: &str) -> Result<usize> {
-        match self.get(&[name]) {
-            None => Ok(0),
-            Some(_) => Ok(usize::try_from(self.number(&[name])?).unwrap_or(usize::MAX)),
-        }
+        Ok(usize::try_from(self.number(&[name])?).unwrap_or(usize::MAX))
     }
 }
 
-/// What SHOW REPLICA STATUS says.
-pub(super) fn link(row: &Row) -> Result<Link> {
+fn unexpected(names: &[&str], got: &str) -> Error {
+    Error::Unexpected {
+        from: format!("the server, {}", names.join(" or ")),
+        got: got.to_owned(),
+    }
+}
+
+/// What SHOW REPLICA STATUS says. `filters` are the columns that only this server family has.
+pub(super) fn link(row: &Row, filters: &[&str]) -> Result<Link> {
     Ok(Link {
         source: row.text(&["Source_Host", "Master_Host"])?.to_owned(),
         connection: connection(row)?,
@@ -57,7 +61,8 @@ pub(super) fn link(row: &Row) -> Result<Link> {
             .get(&["Seconds_Behind_Source", "Seconds_Behind_Master"])
             .and_then(|seconds| seconds.parse().ok())
             .map(Duration::from_secs),
-        filter: filter(row),
+        filter: filter(row, filters)?,
+        applier_thread: None,
     })
 }
 
@@ -101,19 +106,31 @@ fn connection(status: &Row) -> Result<Vec<String>> {
 }
 
 /// Columns of the replica's status, called like the settings.
-const FILTERS: [&str; 6] = [
+pub(super) const FILTERS: [&str; 7] = [
     "Replicate_Do_DB",
     "Replicate_Do_Table",
     "Replicate_Wild_Do_Table",
     "Replicate_Ignore_DB",
     "Replicate_Ignore_Table",
     "Replicate_Wild_Ignore_Table",
+    "Replicate_Ignore_Server_Ids",
 ];
 
-/// The first filter of a replica. The server counts what it skips as executed.
-fn filter(status: &Row) -> Option<String> {
-    FILTERS.iter().find_map(|name| {
-        let value = status.get(&[name]).filter(|value| !value.is_empty())?;
-        Some(format!("{}={value}", name.to_ascii_lowercase()))
+/// The first setting by which a replica may skip transactions, which the server then counts as executed.
+fn filter(status: &Row, more: &[&str]) -> Result<Option<String>> {
+    for name in FILTERS.iter().chain(more) {
+        let value = status.text(&[name])?;
+        if !value.is_empty() {
+            return Ok(Some(format!("{}={value}", name.to_ascii_lowercase())));
+        }
+    }
+    // MariaDB has this column since 10.11.
+    if let Some(rule) = status.get(&["Replicate_Rewrite_DB"]).filter(|rule| !rule.is_empty()) {
+        return Ok(Some(format!("replicate_rewrite_db={rule}")));
+    }
+    Ok(match status.text(&["Using_Gtid", "Auto_Position"])? {
+        "No" => Some("MASTER_USE_GTID=no".to_owned()),
+        "0" => Some("SOURCE_AUTO_POSITION=0".to_owned()),
+        _ => None,
     })
 }

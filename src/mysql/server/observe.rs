@@ -30,10 +30,14 @@ fn answer(config: &Config, process: &Process, limit: Duration) -> Result<Answer>
             server.outdated = outdated::setting(config, process, server.link.as_ref());
             Ok(Answer::Server(Box::new(server)))
         }
-        // A password file that the agent does not accept says nothing about the server.
-        Err(error @ (Error::TooManyConnections(_) | Error::Sql { .. } | Error::NoPermission { .. })) => {
-            Ok(Answer::Refused(error.to_string()))
-        }
+        // A password file that the agent does not accept says nothing about the server, and a restart would not supply a
+        // value that is missing from its answer.
+        Err(
+            error @ (Error::TooManyConnections(_)
+            | Error::Sql { .. }
+            | Error::NoPermission { .. }
+            | Error::Unexpected { .. }),
+        ) => Ok(Answer::Refused(error.to_string())),
         Err(error @ (Error::Connection { .. } | Error::Silent { .. })) => Ok(Answer::Silent(error.to_string())),
         Err(other) => Err(other),
     }

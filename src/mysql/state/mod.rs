@@ -51,7 +51,7 @@ impl Seen {
 }
 
 /// The state of one replication thread.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 pub(crate) enum Thread {
     Running,
     /// The receiver has lost its source and tries again.
@@ -60,14 +60,14 @@ pub(crate) enum Thread {
 }
 
 /// The error that stopped a replication thread.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 pub(crate) struct ThreadError {
     pub(crate) code: u32,
     pub(crate) text: String,
 }
 
 /// A configured replication connection.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 pub(crate) struct Link {
     /// Address of the source, as configured.
     pub(crate) source: String,
@@ -75,6 +75,8 @@ pub(crate) struct Link {
     pub(crate) connection: Vec<String>,
     pub(crate) receiver: Thread,
     pub(crate) applier: Thread,
+    /// The connection ID of the running applier. A restart changes it.
+    pub(crate) applier_thread: Option<u64>,
     pub(crate) receiver_error: Option<ThreadError>,
     pub(crate) applier_error: Option<ThreadError>,
     /// Unknown while the receiver is not connected.
@@ -84,7 +86,7 @@ pub(crate) struct Link {
 }
 
 /// Whether the server's file systems accept writes.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 pub(crate) enum Disk {
     Fine,
     /// Hardly any room is left: where, and how much.
@@ -96,7 +98,7 @@ pub(crate) enum Disk {
 }
 
 /// A server that answered.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 pub(crate) struct Server {
     pub(crate) version: String,
     pub(crate) server_id: u32,
@@ -120,6 +122,8 @@ pub(crate) struct Server {
     /// Last transaction in the binary log, per domain.
     pub(crate) binlog_position: Position,
     pub(crate) gtids: GtidState,
+    /// `gtid_purged`: executed, but not in the binary log. Empty on MariaDB.
+    pub(crate) purged: Position,
     /// Whether it skips transactions with its own id whenever it receives them (MySQL).
     pub(crate) skips_own_transactions: bool,
     /// Whether received transactions survive a restart of the server (MySQL).

@@ -1,9 +1,11 @@
 //! Semi-synchronous replication as a server reports it, both sides.
 
+use serde::Serialize;
+
 /// The longest `rpl_semi_sync_..._timeout` that every version accepts: 49.7 days. There is no "infinite".
 pub(crate) const NO_FALLBACK_MS: u64 = 4_294_967_295;
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
 pub(crate) struct SemiSync {
     /// Commits on this server wait for acknowledgements.
     pub(crate) source_enabled: bool,

@@ -20,14 +20,14 @@ const REPLICA_STATUS: &str = "SHOW SLAVE STATUS";
 
 /// The ids of the replication threads. As long as one of them runs, no START SLAVE deletes the relay log. Before its first
 /// connection the receiver is shown as Connect. An account without PROCESS sees none.
-const THREADS: &str = "SELECT ID AS id FROM information_schema.PROCESSLIST \
+const THREADS: &str = "SELECT ID AS id, COMMAND AS command FROM information_schema.PROCESSLIST \
     WHERE USER = 'system user' AND COMMAND IN ('Connect', 'Slave_IO', 'Slave_SQL')";
-/// When the server was started, and how many statements since may have deleted the relay log.
+/// When the server was started, and how many statements since may have deleted the relay log. No row if a counter is missing.
 const DELETIONS: &str = "SELECT CAST(UNIX_TIMESTAMP() - SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS UNSIGNED) \
     AS since, CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', 0, VARIABLE_VALUE)) AS UNSIGNED) AS deletions, \
     (SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE = 'Killing slave') AS stopping \
     FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME IN \
-    ('UPTIME', 'COM_START_SLAVE', 'COM_START_ALL_SLAVES', 'COM_CHANGE_MASTER', 'COM_RESET')";
+    ('UPTIME', 'COM_START_SLAVE', 'COM_START_ALL_SLAVES', 'COM_CHANGE_MASTER', 'COM_RESET') HAVING COUNT(*) = 5";
 /// Greater than every id of a thread.
 const FIRST_DELETION: u64 = 1 << 48;
 
@@ -35,7 +35,7 @@ const FIRST_DELETION: u64 = 1 << 48;
 const APPLIER_LOCKS: [&str; 2] = [
     "SELECT STATE AS `lock` FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Slave_SQL', 'Slave_worker') \
      AND STATE LIKE 'Waiting for%lock%' LIMIT 1",
-    "SELECT CONCAT('rows, for ', trx_query) AS `lock` FROM information_schema.INNODB_TRX JOIN \
+    "SELECT CONCAT_WS(', for ', 'rows', trx_query) AS `lock` FROM information_schema.INNODB_TRX JOIN \
      information_schema.PROCESSLIST ON ID = trx_mysql_thread_id WHERE trx_state = 'LOCK WAIT' \
      AND COMMAND IN ('Slave_SQL', 'Slave_worker') LIMIT 1",
 ];
@@ -134,7 +134,7 @@ impl MariaDb {
     /// Adds what the server's variables do not say.
     fn complete(&mut self, mut server: Server) -> Result<Server> {
         server.has_data = has_data(&mut self.connection, &server)?;
-        if server.link.is_some() {
+        if let Some(link) = &mut server.link {
             let deletions = self.connection.row(DELETIONS)?;
             server.relay_log.since = deletions.number(&["since"])?;
             // A START that waits for the end of a STOP is counted already, and deletes when that is over.
@@ -143,7 +143,11 @@ impl MariaDb {
                 server.relay_log.marks.insert(deletions);
             }
             for row in self.connection.rows(THREADS)? {
-                server.relay_log.marks.insert(row.number(&["id"])?);
+                let id = row.number(&["id"])?;
+                server.relay_log.marks.insert(id);
+                if row.text(&["command"])? == "Slave_SQL" {
+                    link.applier_thread = Some(id);
+                }
             }
         }
         Ok(server)
@@ -164,7 +168,8 @@ impl Database for MariaDb {
     fn observe_as_peer(&mut self) -> Result<Server> {
         let replica = allowed(self.connection.rows(REPLICA_STATUS))?.unwrap_or_default();
         let variables = self.connection.row(read::VARIABLES)?;
-        let server = read::server(&variables, replica.first(), &[], 0)?;
+        let semi_sync = self.connection.rows(read::SEMI_SYNC_STATUS)?;
+        let server = read::server(&variables, replica.first(), &semi_sync, 0)?;
         self.complete(server)
     }
 

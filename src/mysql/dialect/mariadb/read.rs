@@ -3,6 +3,7 @@
 use crate::error::{Error, Result};
 use crate::mysql::connection::Row;
 use crate::mysql::dialect::status::{self, Named};
+use crate::mysql::gtid::Position;
 use crate::mysql::gtid::mariadb::{GtidList, GtidState};
 use crate::mysql::state::{Disk, RelayLog, SemiSync, Server};
 
@@ -24,6 +25,8 @@ pub(crate) const SEMI_SYNC_STATUS: &str = "SHOW GLOBAL STATUS WHERE Variable_nam
 /// One row for every replica that is connected.
 pub(crate) const REPLICAS: &str = "SHOW SLAVE HOSTS";
 
+pub(super) const DOMAIN_FILTERS: [&str; 2] = ["Replicate_Do_Domain_Ids", "Replicate_Ignore_Domain_Ids"];
+
 /// Puts together what the queries answered.
 ///
 /// # Errors
@@ -31,7 +34,7 @@ pub(crate) const REPLICAS: &str = "SHOW SLAVE HOSTS";
 pub(crate) fn server(variables: &Row, replica: Option<&Row>, counters: &[Row], replicas: usize) -> Result<Server> {
     let counters = Named(counters);
     let list = |row: &Row, column: &str| {
-        GtidList::parse(row.get(&[column]).unwrap_or("")).map_err(|got| Error::Unexpected {
+        GtidList::parse(row.text(&[column])?).map_err(|got| Error::Unexpected {
             from: format!("the server, {column}"),
             got,
         })
@@ -57,10 +60,11 @@ pub(crate) fn server(variables: &Row, replica: Option<&Row>, counters: &[Row], r
         binlog_base: variables.get(&["log_bin_basename"]).unwrap_or("").to_owned(),
         binlog_position: list(variables, "gtid_binlog_pos")?.into(),
         gtids: gtids.into(),
+        purged: Position::default(),
         keeps_relay_log: false,
         relay_log: RelayLog::default(),
         has_data: true,
-        link: replica.map(status::link).transpose()?,
+        link: replica.map(|row| status::link(row, &DOMAIN_FILTERS)).transpose()?,
         semi_sync: SemiSync {
             source_enabled: variables.switch(&["source_enabled"])?,
             replica_enabled: variables.switch(&["replica_enabled"])?,
@@ -69,8 +73,8 @@ pub(crate) fn server(variables: &Row, replica: Option<&Row>, counters: &[Row], r
             timeout_ms: variables.number(&["timeout"])?,
             // Of the server's own words, only the status says what a replica does: the variable is what it will do
             // when it connects again.
-            replica_acknowledges: counters.is_on(&["Rpl_semi_sync_slave_status"]),
-            fell_back: !counters.is_on(&["Rpl_semi_sync_master_status"]),
+            replica_acknowledges: counters.is_on(&["Rpl_semi_sync_slave_status"])?,
+            fell_back: !counters.is_on(&["Rpl_semi_sync_master_status"])?,
             acknowledgements: 1,
             most: 1,
             clients: counters.count("Rpl_semi_sync_master_clients")?,

@@ -2,6 +2,18 @@ use super::read::server;
 use super::*;
 use crate::mysql::config::credentials::{Credentials, Secret};
 use crate::mysql::connection::Row;
+use crate::mysql::dialect::status::FILTERS;
+
+fn counters() -> [Row; 5] {
+    [
+        ("Rpl_semi_sync_master_clients", "2"),
+        ("Rpl_semi_sync_master_wait_sessions", "0"),
+        ("Rpl_semi_sync_master_status", "OFF"),
+        ("Rpl_semi_sync_master_no_tx", "0"),
+        ("Rpl_semi_sync_slave_status", "ON"),
+    ]
+    .map(|(name, value)| Row::of(&[("Variable_name", Some(name)), ("Value", Some(value))]))
+}
 
 fn variables() -> Row {
     Row::of(&[
@@ -38,7 +50,14 @@ fn replica(columns: &[(&str, Option<&str>)]) -> Row {
         ("Last_SQL_Error", Some("")),
         ("Seconds_Behind_Master", Some("0")),
         ("Gtid_IO_Pos", Some("0-1-9")),
+        ("Using_Gtid", Some("Slave_Pos")),
     ];
+    all.extend(
+        FILTERS
+            .iter()
+            .chain(&read::DOMAIN_FILTERS)
+            .map(|name| (*name, Some(""))),
+    );
     for (name, value) in columns {
         all.retain(|(known, _)| known != name);
         all.push((name, *value));
@@ -48,11 +67,7 @@ fn replica(columns: &[(&str, Option<&str>)]) -> Row {
 
 #[test]
 fn a_replica_is_read_as_it_is() {
-    let status = [Row::of(&[
-        ("Variable_name", Some("Rpl_semi_sync_master_clients")),
-        ("Value", Some("2")),
-    ])];
-    let server = server(&variables(), Some(&replica(&[])), &status, 2).unwrap();
+    let server = server(&variables(), Some(&replica(&[])), &counters(), 2).unwrap();
     assert!(server.read_only && server.missing_gtid_setting.is_none() && server.is_attached());
     assert_eq!(server.gtids.pending().to_string(), "0-1-9");
     assert_eq!(server.semi_sync.clients, 2);
@@ -68,7 +83,7 @@ fn an_unknown_lag_is_not_zero_and_errors_have_their_code() {
         ("Last_SQL_Errno", Some("1062")),
         ("Last_SQL_Error", Some("Duplicate entry")),
     ]);
-    let link = server(&variables(), Some(&row), &[], 0).unwrap().link.unwrap();
+    let link = server(&variables(), Some(&row), &counters(), 0).unwrap().link.unwrap();
     assert_eq!(
         (link.receiver, link.applier, link.lag),
         (Thread::Connecting, Thread::Stopped, None)
@@ -83,10 +98,10 @@ fn a_restarted_replica_is_not_attached_until_it_is_started() {
         ("Slave_SQL_Running", Some("No")),
         ("Gtid_IO_Pos", Some("")),
     ]);
-    assert!(!server(&variables(), Some(&row), &[], 0).unwrap().is_attached());
+    assert!(!server(&variables(), Some(&row), &counters(), 0).unwrap().is_attached());
     let stopped_by_hand = replica(&[("Slave_IO_Running", Some("No")), ("Slave_SQL_Running", Some("No"))]);
     assert!(
-        server(&variables(), Some(&stopped_by_hand), &[], 0)
+        server(&variables(), Some(&stopped_by_hand), &counters(), 0)
             .unwrap()
             .is_attached()
     );
@@ -99,7 +114,7 @@ fn garbage_is_shown_not_guessed() {
         ("Gtid_IO_Pos", "0-1"),
         ("Last_IO_Errno", "many"),
     ] {
-        let error = server(&variables(), Some(&replica(&[(column, Some(value))])), &[], 0).unwrap_err();
+        let error = server(&variables(), Some(&replica(&[(column, Some(value))])), &counters(), 0).unwrap_err();
         assert!(error.to_string().contains(value), "{error}");
     }
 }

@@ -28,23 +28,23 @@ const CLIENT_SESSIONS: &str = "SELECT ID AS id FROM information_schema.PROCESSLI
     WHERE USER NOT IN ('system user', 'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Binlog Dump GTID', \
     'Daemon') AND ID <> CONNECTION_ID()";
 
-/// When the server was started, and how many statements since may have deleted received transactions. Every account may ask.
-const DELETIONS: &str = "SELECT CAST(UNIX_TIMESTAMP() - SUM(IF(VARIABLE_NAME = 'Uptime', VARIABLE_VALUE, 0)) AS UNSIGNED) \
-    AS since, CAST(SUM(IF(VARIABLE_NAME = 'Uptime', 0, VARIABLE_VALUE)) AS UNSIGNED) AS deletions \
-    FROM performance_schema.global_status WHERE VARIABLE_NAME IN \
-    ('Uptime', 'Com_reset', 'Com_change_master', 'Com_change_replication_source')";
+/// When the server was started. Every account may ask.
+const STARTED: &str = "SELECT CAST(UNIX_TIMESTAMP() - VARIABLE_VALUE AS UNSIGNED) AS since \
+    FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime'";
+/// Counts the statements that may delete received transactions. The Performance Schema does not have these counters.
+const DELETIONS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_reset', 'Com_change_replication_source')";
 
 /// The lock that the applier or one of its workers waits for: on a table, or on rows.
 const APPLIER_LOCKS: [&str; 2] = [
-    "SELECT PROCESSLIST_STATE AS `lock` FROM performance_schema.threads WHERE NAME LIKE 'thread/sql/replica_%' \
-     AND PROCESSLIST_STATE LIKE 'Waiting for%lock%' LIMIT 1",
-    "SELECT 'rows' AS `lock` FROM information_schema.INNODB_TRX JOIN performance_schema.threads ON PROCESSLIST_ID = \
-     trx_mysql_thread_id WHERE trx_state = 'LOCK WAIT' AND NAME LIKE 'thread/sql/replica_%' LIMIT 1",
+    "SELECT STATE AS `lock` FROM information_schema.PROCESSLIST WHERE USER = 'system user' \
+     AND STATE LIKE 'Waiting for%lock%' LIMIT 1",
+    "SELECT 'rows' AS `lock` FROM information_schema.INNODB_TRX JOIN information_schema.PROCESSLIST \
+     ON ID = trx_mysql_thread_id WHERE trx_state = 'LOCK WAIT' AND USER = 'system user' LIMIT 1",
 ];
 
-/// The applier's coordinator.
+/// The applier's coordinator. It has the second name under `terminology_use_previous`.
 const COORDINATOR: &str = "SELECT PROCESSLIST_ID AS id FROM performance_schema.threads \
-    WHERE NAME = 'thread/sql/replica_sql' AND PROCESSLIST_ID IS NOT NULL";
+    WHERE NAME IN ('thread/sql/replica_sql', 'thread/sql/slave_sql') AND PROCESSLIST_ID IS NOT NULL";
 /// A transaction that was being received when the connection ended.
 const UNFINISHED: &str = "SELECT QUEUEING_TRANSACTION AS gtid FROM \
     performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''";
@@ -110,9 +110,11 @@ impl MySql {
     fn complete(&mut self, mut server: Server) -> Result<Server> {
         server.has_data = has_data(&mut self.connection, &server)?;
         if server.link.is_some() {
-            let row = self.connection.row(DELETIONS)?;
-            server.relay_log.since = row.number(&["since"])?;
-            server.relay_log.marks.insert(row.number(&["deletions"])?);
+            server.relay_log.since = self.connection.row(STARTED)?.number(&["since"])?;
+            let rows = self.connection.rows(DELETIONS)?;
+            let resets = Named(&rows).number(&["Com_reset"])?;
+            let changes = Named(&rows).number(&["Com_change_replication_source"])?;
+            server.relay_log.marks.insert(resets + changes);
         }
         Ok(server)
     }
@@ -199,6 +201,11 @@ impl Database for MySql {
         let replicas = self.connection.rows("SHOW REPLICAS")?;
         let mut server = read::server(&variables, &sets, replica.as_ref(), &semi_sync, replicas.len())?;
         self.add_worker_error(&mut server)?;
+        if let Some(link) = &mut server.link
+            && let Some(row) = self.connection.rows(COORDINATOR)?.first()
+        {
+            link.applier_thread = Some(row.number(&["id"])?);
+        }
         self.complete(server)
     }
 
@@ -206,7 +213,8 @@ impl Database for MySql {
         let replica = allowed(self.replica_status())?;
         let sets = self.connection.row(read::SETS)?;
         let variables = self.connection.rows(read::VARIABLES)?;
-        let mut server = read::server(&variables, &sets, replica.flatten().as_ref(), &[], 0)?;
+        let semi_sync = self.connection.rows(read::SEMI_SYNC_STATUS)?;
+        let mut server = read::server(&variables, &sets, replica.flatten().as_ref(), &semi_sync, 0)?;
         // A replica may already have executed a transaction that this primary has not confirmed yet.
         server.gtids.add(&server.binlog_position);
         self.complete(server)

@@ -16,7 +16,8 @@ pub(crate) const VARIABLES: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN
     OR Variable_name LIKE 'rpl\\_semi\\_sync\\_%'";
 
 /// Long sets would be cut off among the variables. First what is being committed: it may only be counted twice.
-pub(crate) const SETS: &str = "SELECT @@GLOBAL.gtid_owned AS gtid_owned, @@GLOBAL.gtid_executed AS gtid_executed";
+pub(crate) const SETS: &str = "SELECT @@GLOBAL.gtid_owned AS gtid_owned, @@GLOBAL.gtid_executed AS gtid_executed, \
+    @@GLOBAL.gtid_purged AS gtid_purged";
 
 pub(crate) const SEMI_SYNC_STATUS: &str = "SHOW GLOBAL STATUS LIKE 'Rpl\\_semi\\_sync\\_%'";
 
@@ -39,19 +40,19 @@ pub(crate) fn server(
     replicas: usize,
 ) -> Result<Server> {
     let variables = Named(variables);
-    let executed = set(sets.get(&["gtid_executed"]), GtidSet::parse, "gtid_executed")?;
+    let executed = set(sets.text(&["gtid_executed"])?, GtidSet::parse, "gtid_executed")?;
     // What waits for an acknowledgement is in the binary log, and not executed yet.
-    let owned = set(sets.get(&["gtid_owned"]), GtidSet::parse_owned, "gtid_owned")?;
-    let received = replica.and_then(|row| row.get(&["Retrieved_Gtid_Set"]));
+    let owned = set(sets.text(&["gtid_owned"])?, GtidSet::parse_owned, "gtid_owned")?;
+    let received = replica.map_or(Ok(""), |row| row.text(&["Retrieved_Gtid_Set"]))?;
     let received = set(received, GtidSet::parse, "Retrieved_Gtid_Set")?;
     Ok(Server {
-        version: variables.get(&["version"]).unwrap_or("").to_owned(),
+        version: variables.text(&["version"])?.to_owned(),
         server_id: u32::try_from(variables.number(&["server_id"])?).unwrap_or(u32::MAX),
-        server_uuid: variables.get(&["server_uuid"]).unwrap_or("").to_owned(),
-        read_only: variables.is_on(&["read_only"]),
+        server_uuid: variables.text(&["server_uuid"])?.to_owned(),
+        read_only: variables.is_on(&["read_only"])?,
         // Without it, whoever has CONNECTION_ADMIN writes.
-        fully_read_only: variables.is_on(&["super_read_only"]),
-        missing_gtid_setting: missing_gtid_setting(&variables),
+        fully_read_only: variables.is_on(&["super_read_only"])?,
+        missing_gtid_setting: missing_gtid_setting(&variables)?,
         not_durable: not_durable(&variables)?,
         survives_kill: variables.number(&["innodb_flush_log_at_trx_commit"])? != 0,
         // Not the server's to know.
@@ -61,21 +62,18 @@ pub(crate) fn server(
         binlog_base: variables.get(&["log_bin_basename"]).unwrap_or("").to_owned(),
         binlog_position: executed.union(&owned).into(),
         gtids: GtidState { executed, received }.into(),
+        purged: set(sets.text(&["gtid_purged"])?, GtidSet::parse, "gtid_purged")?.into(),
         // Each of its events was written to disk before it was acknowledged, and is not thrown away at a start.
-        keeps_relay_log: !variables.is_on(&["relay_log_recovery"]) && variables.number(&["sync_relay_log"])? == 1,
+        keeps_relay_log: !variables.is_on(&["relay_log_recovery"])? && variables.number(&["sync_relay_log"])? == 1,
         relay_log: RelayLog::default(),
         has_data: true,
-        link: replica.map(status::link).transpose()?,
+        link: replica.map(|row| status::link(row, &[])).transpose()?,
         semi_sync: semi_sync(&variables, &Named(counters), replicas)?,
     })
 }
 
-fn set(
-    text: Option<&str>,
-    parse: impl FnOnce(&str) -> std::result::Result<GtidSet, String>,
-    name: &str,
-) -> Result<GtidSet> {
-    parse(text.unwrap_or("")).map_err(|got| Error::Unexpected {
+fn set(text: &str, parse: impl FnOnce(&str) -> std::result::Result<GtidSet, String>, name: &str) -> Result<GtidSet> {
+    parse(text).map_err(|got| Error::Unexpected {
         from: format!("the server, {name}"),
         got,
     })
@@ -89,9 +87,13 @@ const PROVABLE: [&str; 4] = [
     "enforce_gtid_consistency",
 ];
 
-fn missing_gtid_setting(variables: &Named<'_>) -> Option<String> {
-    let off = PROVABLE.iter().find(|name| !variables.is_on(&[name]))?;
-    Some(format!("{off}=ON"))
+fn missing_gtid_setting(variables: &Named<'_>) -> Result<Option<String>> {
+    for name in PROVABLE {
+        if !variables.is_on(&[name])? {
+            return Ok(Some(format!("{name}=ON")));
+        }
+    }
+    Ok(None)
 }
 
 /// Values that survive a crash of the machine.
@@ -119,13 +121,15 @@ fn semi_sync(variables: &Named<'_>, status: &Named<'_>, replicas: usize) -> Resu
     };
     let (source, replica) = (words.source, words.replica);
     let after_sync = variables
-        .get(&[&format!("{source}_wait_point")])
-        .is_some_and(|point| point.eq_ignore_ascii_case("AFTER_SYNC"));
+        .text(&[&format!("{source}_wait_point")])?
+        .eq_ignore_ascii_case("AFTER_SYNC");
+    // The replica side is a plugin of its own.
+    let can_acknowledge = variables.get(&[&format!("{replica}_enabled")]).is_some();
     Ok(SemiSync {
-        source_enabled: variables.is_on(&[&format!("{source}_enabled")]),
-        strict: after_sync && variables.is_on(&[&format!("{source}_{}", words.without_replica)]),
+        source_enabled: variables.is_on(&[&format!("{source}_enabled")])?,
+        strict: after_sync && variables.is_on(&[&format!("{source}_{}", words.without_replica)])?,
         timeout_ms: variables.number(&[&format!("{source}_timeout")])?,
-        fell_back: !status.is_on(&[&format!("{source}_status")]),
+        fell_back: !status.is_on(&[&format!("{source}_status")])?,
         acknowledgements: usize::try_from(variables.number(&[&format!("{source}_{}", words.count)])?)
             .unwrap_or(usize::MAX),
         most: usize::from(u16::MAX),
@@ -133,7 +137,7 @@ fn semi_sync(variables: &Named<'_>, status: &Named<'_>, replicas: usize) -> Resu
         connected: replicas,
         unacknowledged: status.count(&format!("{source}_no_tx"))? as u64,
         waiting: status.count(&format!("{source}_wait_sessions"))? as u64,
-        replica_enabled: variables.is_on(&[&format!("{replica}_enabled")]),
-        replica_acknowledges: status.is_on(&[&format!("{replica}_status")]),
+        replica_enabled: can_acknowledge && variables.is_on(&[&format!("{replica}_enabled")])?,
+        replica_acknowledges: can_acknowledge && status.is_on(&[&format!("{replica}_status")])?,
     })
 }

@@ -1,6 +1,7 @@
 use super::read::server;
 use super::*;
 use crate::mysql::config::credentials::{Login, Secret};
+use crate::mysql::dialect::status::FILTERS;
 
 /// Rows of SHOW VARIABLES or SHOW STATUS.
 fn named(values: &[(&str, &str)]) -> Vec<Row> {
@@ -34,8 +35,20 @@ const REPLICA: [(&str, &str); 22] = [
     ("read_only", "ON"),
 ];
 
+const COUNTERS: [(&str, &str); 5] = [
+    ("Rpl_semi_sync_replica_status", "ON"),
+    ("Rpl_semi_sync_source_status", "OFF"),
+    ("Rpl_semi_sync_source_clients", "0"),
+    ("Rpl_semi_sync_source_no_tx", "0"),
+    ("Rpl_semi_sync_source_wait_sessions", "0"),
+];
+
 fn sets(executed: &str, owned: &str) -> Row {
-    Row::of(&[("gtid_owned", Some(owned)), ("gtid_executed", Some(executed))])
+    Row::of(&[
+        ("gtid_owned", Some(owned)),
+        ("gtid_executed", Some(executed)),
+        ("gtid_purged", Some("")),
+    ])
 }
 
 fn replica(columns: &[(&str, Option<&str>)]) -> Row {
@@ -51,7 +64,9 @@ fn replica(columns: &[(&str, Option<&str>)]) -> Row {
         ("Seconds_Behind_Source", Some("0")),
         ("Retrieved_Gtid_Set", Some("6b1f0a52-c6d1-11f0-9d3b-0242ac110001:3-7")),
         ("Channel_Name", Some("")),
+        ("Auto_Position", Some("1")),
     ];
+    all.extend(FILTERS.map(|name| (name, Some(""))));
     for (name, value) in columns {
         all.retain(|(known, _)| known != name);
         all.push((name, *value));
@@ -63,10 +78,7 @@ const EXECUTED: &str = "6b1f0a52-c6d1-11f0-9d3b-0242ac110001:1-5";
 
 #[test]
 fn a_replica_is_read_as_it_is() {
-    let status = named(&[
-        ("Rpl_semi_sync_replica_status", "ON"),
-        ("Rpl_semi_sync_source_status", "OFF"),
-    ]);
+    let status = named(&COUNTERS);
     let server = server(&named(&REPLICA), &sets(EXECUTED, ""), Some(&replica(&[])), &status, 0).unwrap();
     assert!(server.read_only && server.missing_gtid_setting.is_none() && server.not_durable.is_none());
     assert!(server.is_attached() && server.keeps_relay_log);
@@ -82,20 +94,21 @@ fn a_replica_is_read_as_it_is() {
 fn somebody_may_have_loaded_the_plugin_with_the_old_names() {
     let old: Vec<(String, &str)> = REPLICA
         .iter()
-        .map(|(name, value)| match name.strip_prefix("rpl_semi") {
+        .chain(&COUNTERS)
+        .map(|(name, value)| match name.find("_semi_sync_") {
             Some(_) => (name.replace("source", "master").replace("replica", "slave"), *value),
             None => ((*name).to_owned(), *value),
         })
         .collect();
     let old: Vec<(&str, &str)> = old.iter().map(|(name, value)| (name.as_str(), *value)).collect();
-    let server = server(&named(&old), &sets("", ""), Some(&replica(&[])), &[], 0).unwrap();
+    let server = server(&named(&old), &sets("", ""), Some(&replica(&[])), &named(&old), 0).unwrap();
     assert_eq!(server.semi_sync.acknowledgements, 1);
 }
 
 #[test]
 fn what_is_being_committed_is_in_the_binary_log() {
     let owned = "6b1f0a52-c6d1-11f0-9d3b-0242ac110001:6#31";
-    let server = server(&named(&REPLICA), &sets(EXECUTED, owned), None, &[], 2).unwrap();
+    let server = server(&named(&REPLICA), &sets(EXECUTED, owned), None, &named(&COUNTERS), 2).unwrap();
     assert_eq!(
         server.binlog_position.to_string(),
         "6b1f0a52-c6d1-11f0-9d3b-0242ac110001:1-6"
@@ -110,7 +123,7 @@ fn without_the_plugin_nothing_can_be_waited_for() {
         .into_iter()
         .filter(|(name, _)| !name.starts_with("rpl_semi"))
         .collect();
-    let server = server(&named(&without), &sets(EXECUTED, ""), None, &[], 0).unwrap();
+    let server = server(&named(&without), &sets(EXECUTED, ""), None, &named(&COUNTERS), 0).unwrap();
     assert_eq!((server.semi_sync.most, server.semi_sync.waits_for()), (0, 0));
 }
 
@@ -121,7 +134,7 @@ fn the_setting_that_is_wrong_is_named() {
         all.retain(|(known, _)| *known != name);
         let name: &'static str = REPLICA.iter().find(|(known, _)| *known == name).unwrap().0;
         all.push((name, value));
-        server(&named(&all), &sets(EXECUTED, ""), None, &[], 0).unwrap()
+        server(&named(&all), &sets(EXECUTED, ""), None, &named(&COUNTERS), 0).unwrap()
     };
     assert_eq!(
         with("gtid_mode", "OFF_PERMISSIVE").missing_gtid_setting.as_deref(),
@@ -138,6 +151,15 @@ fn the_setting_that_is_wrong_is_named() {
     );
     assert!(!with("read_only", "OFF").read_only);
     assert!(!with("relay_log_recovery", "ON").keeps_relay_log);
+}
+
+#[test]
+fn a_missing_counter_is_an_error() {
+    for (missing, _) in COUNTERS {
+        let rest: Vec<_> = COUNTERS.into_iter().filter(|(name, _)| *name != missing).collect();
+        let error = server(&named(&REPLICA), &sets(EXECUTED, ""), None, &named(&rest), 0).unwrap_err();
+        assert!(error.to_string().contains(&missing.to_lowercase()), "{error}");
+    }
 }
 
 fn login(tls: Option<crate::mysql::config::credentials::Tls>) -> Login {
