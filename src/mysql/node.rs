@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::config::credentials::Login;
 use super::decide::start::Recovery;
 use super::gtid::Position;
-use super::state::{AckerStatus, Condition, Disk, Epoch, Liveness, PositionReport, Record, Seen, Server};
+use super::state::{AckerStatus, Condition, Disk, Epoch, Liveness, LogEnd, PositionReport, Record, Seen, Server};
 use crate::cluster::Running;
 use crate::error::Result;
 
@@ -23,6 +23,10 @@ pub(crate) trait LocalServer {
     fn liveness(&self) -> Result<Liveness>;
     /// The process, and what the server answers within `limit`.
     fn look(&self, limit: Duration) -> Result<Seen>;
+    /// Calls `look`, and records what has vanished from the server's GTIDs and logs since the last audit.
+    fn audit(&self, look: &dyn Fn() -> Result<Seen>) -> Result<Seen>;
+    /// The end of the binary log with this base name; none if it has no files.
+    fn binlog_end(&self, base: &str) -> Result<Option<LogEnd>>;
     /// Writes a row that is not replicated: only a write shows that a disk is stuck.
     fn probe_disk(&self, limit: Duration) -> Result<Disk>;
     /// Connects as the administrator. Every answer must come before the action's deadline.
@@ -93,8 +97,8 @@ pub(crate) trait Store {
     fn store_record(&self, record: &Record) -> Result<()>;
     /// Since when `what` has had this value, over all actions that asked.
     fn unchanged_for(&self, what: &str, value: &str) -> Result<Duration>;
-    /// True once a minute: for what need not be compared each time.
-    fn is_time_to_compare(&self) -> Result<bool>;
+    /// True once in each period: for what need not be compared each time.
+    fn is_time_to_compare(&self, period: Duration) -> Result<bool>;
     /// Identifies this boot of the machine.
     fn boot_id(&self) -> Result<String>;
     /// Waits, at most until the action's deadline.

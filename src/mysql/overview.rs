@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::config::{self, Config};
+use super::decide::reason::Reason;
 pub(crate) use super::decide::takeover::Takeover;
 use super::decide::takeover::{Candidate, takeover};
 pub(crate) use super::gtid::Position;
@@ -76,6 +77,13 @@ impl Overview {
         let member = |(node, server): (&String, std::result::Result<Server, String>)| {
             let link = server.as_ref().ok().and_then(|server| server.link.as_ref());
             let status: Option<AckerStatus> = statuses.remove(node);
+            // The node's own agent notices this a few seconds later.
+            if status
+                .as_ref()
+                .is_some_and(|status| status.predates(node, epoch.as_ref()))
+            {
+                conditions.insert(node.clone(), Reason::OlderGeneration.condition());
+            }
             Member {
                 node: node.clone(),
                 source: link.map(|link| config.node_at(&link.source)),
@@ -104,7 +112,8 @@ impl Overview {
 
     /// Whether this node is a replica that does all that replicas of this resource do.
     pub(crate) fn takes_part(&self, node: &str) -> bool {
-        let acknowledges = |member: &Member| member.acknowledges || !self.config.policy.semi_sync;
+        let acknowledges =
+            |member: &Member| member.acknowledges || member.has_skipped() || !self.config.policy.semi_sync;
         self.member(node)
             .is_some_and(|member| member.replicates() && acknowledges(member))
     }
@@ -210,6 +219,10 @@ impl Member {
 
     pub(crate) fn is_quarantined(&self) -> bool {
         self.condition.as_ref().is_some_and(|condition| condition.quarantined)
+    }
+
+    fn has_skipped(&self) -> bool {
+        self.status.as_ref().is_some_and(|status| status.skipped.is_some())
     }
 
     fn link(&self) -> Option<&Link> {

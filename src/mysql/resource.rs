@@ -1,5 +1,6 @@
 //! What every action works with: the parameters, the deadline, the server, the cluster, and what this node remembers.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use super::config::Config;
@@ -7,6 +8,7 @@ use super::node::{ClusterState, LocalServer, Store};
 use super::state::{Answer, Epoch, Record, Seen, Server};
 use crate::error::{Error, Result};
 use crate::ocf::env::Context;
+use crate::ocf::log;
 
 /// How often a condition of the server or the cluster is checked.
 const STEP: Duration = Duration::from_millis(20);
@@ -39,7 +41,26 @@ impl Resource<'_> {
     /// # Errors
     /// When it does not answer.
     pub(crate) fn observe(&self) -> Result<Server> {
-        match self.look()? {
+        self.answer(self.look()?)
+    }
+
+    /// The same, after an audit: the record then has everything that speaks against this node.
+    pub(crate) fn observe_audited(&self) -> Result<Server> {
+        self.answer(self.server.audit(&|| self.look())?)
+    }
+
+    /// Looks at the server once, and audits it if possible. A failed audit must not fail a monitor.
+    pub(crate) fn look_and_try_audit(&self) -> Result<Seen> {
+        let seen = Cell::new(None);
+        let look = || self.look().inspect(|found| seen.set(Some(found.clone())));
+        if let Err(error) = self.server.audit(&look) {
+            log::warning(&format!("cannot audit the server's GTIDs: {error}"));
+        }
+        seen.take().map_or_else(|| self.look(), Ok)
+    }
+
+    fn answer(&self, seen: Seen) -> Result<Server> {
+        match seen {
             Seen::Running(_, Answer::Server(server)) => Ok(*server),
             Seen::Running(_, Answer::Refused(how)) => Err(Error::State(format!("the server refuses the agent: {how}"))),
             Seen::Running(_, Answer::Silent(how)) => Err(Error::State(format!("the server does not answer: {how}"))),

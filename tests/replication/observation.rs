@@ -202,6 +202,7 @@ fn filters(it: &Observer) {
         }
     }
     if is_mariadb() {
+        it.by_variable(N3, "/link/filter", "sql_slave_skip_counter", ["1", "0"]);
         it.by_variable(N3, "/link/filter", "replicate_rewrite_db", ["'a->b'", "''"]);
     } else {
         it.by_sql(

@@ -14,7 +14,7 @@ use crate::error::Result;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{Database, LocalServer, Store};
-use crate::mysql::state::{Answer, Disk, Liveness, Record, Seen, Server};
+use crate::mysql::state::{Answer, Disk, Liveness, LogEnd, Record, Seen, Server};
 use crate::sys::process;
 
 pub(super) struct FakeNode {
@@ -105,6 +105,15 @@ impl LocalServer for FakeNode {
             Looked::Silent => Seen::Running(some_process(), Answer::Silent("no answer".to_owned())),
             Looked::Server(server) => Seen::Running(some_process(), Answer::Server(server)),
         })
+    }
+
+    /// Samples only add to the protocol, which must be safe without them. replication/statements.rs tests them.
+    fn audit(&self, look: &dyn Fn() -> Result<Seen>) -> Result<Seen> {
+        look()
+    }
+
+    fn binlog_end(&self, _base: &str) -> Result<Option<LogEnd>> {
+        Ok(None)
     }
 
     /// A server that does not write ends as one that does not answer.
@@ -248,7 +257,7 @@ impl Store for FakeNode {
     }
 
     /// It happens where there is another reason to look, too: one is enough to explore.
-    fn is_time_to_compare(&self) -> Result<bool> {
+    fn is_time_to_compare(&self, _period: Duration) -> Result<bool> {
         Ok(false)
     }
 

@@ -11,9 +11,10 @@ use crate::mysql::decide::monitor::{Prospect, Score, Verdict, View, report};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::decide::start::risk;
 use crate::mysql::replication::ackers::{self, Checked};
-use crate::mysql::replication::{acknowledge, follow, survivors};
+use crate::mysql::replication::detached::{find_primary, has_stopped, is_left_behind, is_orphaned, needs_primary};
+use crate::mysql::replication::{acknowledge, survivors};
 use crate::mysql::resource::Resource;
-use crate::mysql::state::{Answer, Disk, Epoch, Record, Risk, Role, Seen, Server, Thread, ThreadError};
+use crate::mysql::state::{Answer, Disk, Epoch, Record, Risk, Role, Seen, Server, ThreadError};
 use crate::ocf::{OcfCode, Outcome, log};
 
 /// How long Pacemaker may take to act on the score of a failed primary. After that it hears of the failure.
@@ -23,11 +24,11 @@ const SUCCESSION: Duration = Duration::from_secs(1);
 const SYNCED: Duration = Duration::from_secs(60);
 
 pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
-    let record = resource.store.record()?;
-    let seen = resource.look()?;
     if resource.context.probe || !resource.is_clustered() {
-        return probe(resource, &record, &seen);
+        return probe(resource, &resource.store.record()?, &resource.look()?);
     }
+    let seen = resource.look_and_try_audit()?;
+    let record = resource.store.record()?;
     let server = seen.server();
     let gave_up = server.is_some_and(|server| passing_error(server).is_some());
     let is_free = server.is_some_and(|it| needs_primary(it, &record) || is_left_behind(resource, it, &record));
@@ -257,76 +258,6 @@ fn check_acknowledgements(resource: &Resource<'_>, record: &Record, seen: Seen) 
         return Ok((seen, None));
     }
     Ok((resource.look()?, None))
-}
-
-/// A replica that follows no node, lost its source, is quarantined, or waits for the next primary.
-fn needs_primary(server: &Server, record: &Record) -> bool {
-    let receiver = server.link.as_ref().map(|link| link.receiver);
-    let lost = receiver == Some(Thread::Connecting) || receiver == Some(Thread::Stopped) && record.restarts_receiver;
-    let waits = record.quarantined || record.awaits_successor_of > 0;
-    record.role == Role::Replica && server.read_only && (waits || lost || !server.is_attached())
-}
-
-/// A replica whose receiver is stopped, by somebody or by an error. Unlike one that lost its source, it does not try again.
-fn has_stopped(server: &Server, record: &Record) -> bool {
-    let link = server.link.as_ref().filter(|_| server.read_only);
-    record.role == Role::Replica && link.is_some_and(|link| link.receiver == Thread::Stopped)
-}
-
-/// A replica that has stopped, while there is no primary that it could follow again: it may be the next one.
-fn is_orphaned(resource: &Resource<'_>, server: &Server, record: &Record) -> bool {
-    // A cluster that cannot be asked now can be asked next time.
-    let running = || resource.cluster.running().ok().flatten();
-    has_stopped(server, record) && running().is_some_and(|running| running.primary.is_none())
-}
-
-/// A replica whose source is no primary any more, and may send all the same. It heard nothing of the promotion, for example in
-/// maintenance. Looks at once where the source refuses it, and else now and then.
-fn is_left_behind(resource: &Resource<'_>, server: &Server, record: &Record) -> bool {
-    let Some(link) = server.link.as_ref().filter(|_| record.role == Role::Replica) else {
-        return false;
-    };
-    let is_refused = link.receiver == Thread::Stopped && link.receiver_error.is_some();
-    if !is_refused && !resource.store.is_time_to_compare().unwrap_or(false) {
-        return false;
-    }
-    // A cluster that cannot be asked now can be asked next time.
-    let epoch = resource.cluster.epoch().ok().flatten();
-    epoch.is_some_and(|epoch| {
-        epoch.node != resource.cluster.own_name()
-            && resource.source_of(server).is_some_and(|source| source != epoch.node)
-    })
-}
-
-/// Follows the primary of the cluster's epoch, in case this node missed the notification. Returns why it is quarantined, if it
-/// is.
-///
-/// # Errors
-/// When that node does not serve, or cannot be reached.
-fn find_primary(
-    resource: &Resource<'_>,
-    seen: &Seen,
-    record: &Record,
-    epoch: Option<&Epoch>,
-) -> Result<Option<Reason>> {
-    let quarantined = record.quarantined.then_some(Reason::Quarantined);
-    let Some(epoch) = epoch.filter(|epoch| epoch.node != resource.cluster.own_name()) else {
-        return Ok(quarantined);
-    };
-    let is_successor = record.awaits_successor_of > 0 && epoch.number > record.awaits_successor_of;
-    let reconnects = |server| reconnects(resource, server, record, &epoch.node);
-    if !is_successor && seen.server().is_some_and(reconnects) {
-        return Ok(quarantined);
-    }
-    follow::run(resource, &epoch.node, Some(epoch))
-}
-
-/// Whether the receiver tries to reach exactly this primary again, and the primary does not reject it.
-fn reconnects(resource: &Resource<'_>, server: &Server, record: &Record, primary: &str) -> bool {
-    let link = server.link.as_ref();
-    let tries = link.is_some_and(|link| link.receiver != Thread::Stopped && link.rejection().is_none());
-    let is_same = resource.source_of(server).as_deref() == Some(primary);
-    tries && is_same && server.is_attached() && !record.quarantined
 }
 
 /// For a node without a source. One that has lost its source tries again by itself.

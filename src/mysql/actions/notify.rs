@@ -50,14 +50,18 @@ fn report_position(resource: &Resource<'_>) -> Result<()> {
 
 /// What this node has, and the number under which it may acknowledge to the next primary.
 fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedPosition, u64)> {
+    let seen = resource.server.audit(&|| look(resource))?;
     let record = resource.store.record()?;
-    let server = match look(resource)? {
+    let is_distrusted = record.quarantined
+        || record.broken_history(epoch).is_some()
+        || record.is_barred_by_skips(resource.config.policy);
+    let server = match seen {
         Seen::Absent => return Ok((ReportedPosition::NoServer, 0)),
         Seen::Running(_, Answer::Refused(how) | Answer::Silent(how)) => {
             log::warning(&format!("this node cannot report what it has: {how}"));
             return Ok((ReportedPosition::NoAnswer, 0));
         }
-        Seen::Running(_, Answer::Server(_)) if record.quarantined => return Ok((ReportedPosition::Quarantined, 0)),
+        Seen::Running(_, Answer::Server(_)) if is_distrusted => return Ok((ReportedPosition::Quarantined, 0)),
         Seen::Running(_, Answer::Server(server)) => server,
     };
     if server.may_resume_applier() {
@@ -144,6 +148,10 @@ fn replicas_changed(resource: &Resource<'_>) -> Result<()> {
 
 /// A restored old configuration often moves the primary: the epoch must be right before that.
 fn before_demotion(resource: &Resource<'_>) -> Result<()> {
+    // Only the files: the server may hang.
+    if let Err(error) = resource.server.audit(&|| Ok(Seen::Absent)) {
+        log::warning(&format!("cannot audit the binary log: {error}"));
+    }
     let record = resource.store.record()?;
     if record.role == Role::Primary
         && let Err(error) = ackers::restore_epoch(resource, &record)

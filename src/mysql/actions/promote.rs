@@ -15,7 +15,7 @@ use crate::mysql::gtid::Position;
 use crate::mysql::node::Database;
 use crate::mysql::replication::{acknowledge, source, survivors};
 use crate::mysql::resource::Resource;
-use crate::mysql::state::{Acker, Epoch, Record, Risk, Role, Server, Thread};
+use crate::mysql::state::{Acker, Epoch, LogFile, Record, Risk, Role, Server, Thread};
 use crate::ocf::{OcfCode, Outcome, log};
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
@@ -43,7 +43,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
 
 fn promote(resource: &Resource<'_>) -> Result<Outcome> {
     // Pacemaker runs no monitor meanwhile: a server that hangs must be found here.
-    resource.observe()?;
+    resource.observe_audited()?;
     let mut database = resource.server.connect()?;
     let candidacy = if resource.is_clustered() {
         let server = database.observe()?;
@@ -190,14 +190,15 @@ fn stop_replication(
 fn open(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candidacy, proof: Proof) -> Result<()> {
     let server = database.observe()?;
     let server = stop_replication(resource, database, server, candidacy)?;
-    let epoch = next_epoch(resource, &server, candidacy, proof);
+    let epoch = next_epoch(resource, &server, candidacy, proof)?;
     let required = epoch.required;
     resource.remember(|record| record.opening = epoch.number)?;
     if resource.is_clustered() {
         declare(resource, &epoch)?;
     }
     let risk = risk(&server, &resource.store.boot_id()?);
-    resource.remember(|record| *record = primary_record(record, &server, epoch, risk))?;
+    let binlog = resource.server.binlog_end(&server.binlog_base)?.map(|end| end.file);
+    resource.remember(|record| *record = primary_record(record, &server, epoch, risk, binlog))?;
     if server.link.is_some() {
         database.forget_source()?;
     }
@@ -215,10 +216,10 @@ fn open(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candid
     verify(&database.observe()?, required)
 }
 
-fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, proof: Proof) -> Epoch {
+fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, proof: Proof) -> Result<Epoch> {
     let ended = candidacy.epoch.as_ref();
     let position = server.gtids.resume_position();
-    Epoch {
+    Ok(Epoch {
         number: ended.map_or(0, |epoch| epoch.number) + 1,
         node: resource.cluster.own_name().to_owned(),
         server_id: server.server_id,
@@ -233,10 +234,11 @@ fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, p
         baseline: position.clone(),
         position,
         version: 1,
-    }
+        generation: candidacy.next_generation(&resource.store.record()?),
+    })
 }
 
-fn primary_record(old: &Record, server: &Server, epoch: Epoch, risk: Option<Risk>) -> Record {
+fn primary_record(old: &Record, server: &Server, epoch: Epoch, risk: Option<Risk>, binlog: Option<LogFile>) -> Record {
     let mut acker: Acker = old.acker.clone();
     acker.retire(None);
     Record {
@@ -245,6 +247,8 @@ fn primary_record(old: &Record, server: &Server, epoch: Epoch, risk: Option<Risk
         replaced: old.replaced.clone(),
         binlog_base: server.binlog_base.clone(),
         risk,
+        generation: epoch.generation,
+        primary_binlog: binlog,
         epoch: Some(epoch),
         acker,
         ..Record::default()

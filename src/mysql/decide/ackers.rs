@@ -162,15 +162,15 @@ pub(crate) enum AckerStep {
 pub(crate) fn acker_step(server: &Server, record: &Record, epoch: &Epoch, own_name: &str, policy: Policy) -> AckerStep {
     let semi_sync = &server.semi_sync;
     if semi_sync.replica_enabled || semi_sync.replica_acknowledges {
-        let stays =
-            record.dropped_tail || server.is_fit_to_acknowledge(policy) && record.acker.has_all_received(server);
+        let stays = record.dropped_tail
+            || server.is_fit_to_acknowledge(record, policy) && record.acker.has_all_received(server);
         return if stays { AckerStep::Continue } else { AckerStep::Stop };
     }
     let listed = epoch.ackers.get(own_name).copied();
     let link = server.link.as_ref();
     let connected = link.is_some_and(|link| link.receiver == Thread::Running);
     match listed.filter(|listed| record.acker.may_use(*listed)) {
-        _ if !server.is_fit_to_acknowledge(policy) => AckerStep::Ask(Request::Leave(epoch.number)),
+        _ if !server.is_fit_to_acknowledge(record, policy) => AckerStep::Ask(Request::Leave(epoch.number)),
         Some(number) if connected => AckerStep::Start(number),
         Some(number) => AckerStep::Ask(Request::Number(number)),
         None => AckerStep::Ask(Request::Number(record.acker.next(listed))),
@@ -179,8 +179,8 @@ pub(crate) fn acker_step(server: &Server, record: &Record, epoch: &Epoch, own_na
 
 impl Server {
     /// Whether a successor could use what this replica receives.
-    pub(crate) fn is_fit_to_acknowledge(&self, policy: Policy) -> bool {
+    pub(crate) fn is_fit_to_acknowledge(&self, record: &Record, policy: Policy) -> bool {
         let works = self.link.as_ref().is_some_and(|link| link.problem().is_none());
-        policy.semi_sync && works && self.full_disk().is_none()
+        policy.semi_sync && works && self.full_disk().is_none() && !record.is_barred_by_skips(policy)
     }
 }

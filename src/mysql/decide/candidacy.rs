@@ -7,7 +7,7 @@ use super::completeness::with_epoch;
 use super::reason::Reason;
 use crate::mysql::config::{Loss, Policy};
 use crate::mysql::gtid::{GtidState, Position};
-use crate::mysql::state::{Epoch, PositionReport, ReportedPosition};
+use crate::mysql::state::{Epoch, PositionReport, Record, ReportedPosition};
 
 /// What a candidate knows besides its own server. It does not change while the promotion lasts.
 #[derive(Debug, Clone)]
@@ -72,6 +72,14 @@ impl Candidacy {
     /// Whether a promotion that is not proven must be refused.
     pub(crate) fn must_be_proven(&self) -> bool {
         self.policy.loss == Loss::Never && !self.loss_accepted
+    }
+
+    /// A new generation starts where the candidate's GTIDs do not describe its data: a node with the same GTIDs may have
+    /// rows that are missing here.
+    pub(crate) fn next_generation(&self, record: &Record) -> u64 {
+        let epoch = self.epoch.as_ref();
+        let breaks = record.broken_history(epoch).is_some() || record.skipped.is_some() && self.loss_accepted;
+        epoch.map_or(0, |epoch| epoch.generation).max(record.generation) + u64::from(breaks)
     }
 
     /// Whether no other node has data that are to be trusted.

@@ -9,8 +9,14 @@ pub(crate) fn incompleteness(server: &Server, record: &Record, epoch: &Epoch, ow
     if record.quarantined {
         return Some(Reason::Quarantined);
     }
-    if let Some(reason) = reverted_epoch(record, epoch) {
+    if let Some(reason) = record
+        .broken_history(Some(epoch))
+        .or_else(|| reverted_epoch(record, epoch))
+    {
         return Some(reason);
+    }
+    if let Some(cause) = &record.skipped {
+        return Some(Reason::Skipped(cause.clone()));
     }
     if epoch.node == own_name {
         return lost_as_primary(server, record, epoch);
@@ -30,7 +36,7 @@ pub(crate) fn report_for(
     status: Option<&AckerStatus>,
     epoch: Option<&Epoch>,
 ) -> PositionReport {
-    let is_quarantined = status.is_some_and(|status| status.quarantined);
+    let is_quarantined = status.is_some_and(|status| status.quarantined || status.predates(node, epoch));
     let is_complete = epoch.is_none_or(|epoch| {
         let acker = status.map(|status| &status.acker).zip(epoch.ackers.get(node));
         epoch.node != node && acker.is_some_and(|(acker, listed)| acker.is_complete(*listed, epoch.number, &server))

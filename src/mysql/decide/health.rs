@@ -13,6 +13,12 @@ const SOURCE_AWAY: [u32; 17] = [
 const PASSING: [u32; 9] = [1021, 1037, 1041, 1114, 1205, 1206, 1213, 1317, 1927];
 
 impl ThreadError {
+    /// Whether the source has purged transactions that this receiver needs.
+    pub(crate) fn is_missing_binlog(&self) -> bool {
+        // MySQL wraps the source's error 1236 in 13114.
+        [1236, 13114].contains(&self.code) && self.text.contains("purged")
+    }
+
     pub(crate) fn may_pass(&self) -> bool {
         PASSING.contains(&self.code)
     }

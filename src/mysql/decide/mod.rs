@@ -3,6 +3,7 @@
 //! Invariant: no I/O, no clock, no environment.
 
 pub(crate) mod ackers;
+pub(crate) mod audit;
 pub(crate) mod candidacy;
 pub(crate) mod completeness;
 pub(crate) mod follow;

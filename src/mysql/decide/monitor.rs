@@ -211,6 +211,12 @@ fn replica(server: &Server, link: &Link, view: &View<'_>) -> Verdict {
     if let Some(reason) = written_here(server, link, view.record) {
         return Verdict::replica(Some(reason), Score::Set(score::LAST_RESORT));
     }
+    // A filter that is still set has its own message: a rebuild alone would not help.
+    if let Some(cause) = &view.record.skipped
+        && link.filter.is_none()
+    {
+        return Verdict::replica(Some(Reason::Skipped(cause.clone())), Score::Set(score::LAST_RESORT));
+    }
     if link.lag.is_some_and(|lag| lag > policy.max_lag) {
         let lagging = Reason::Lagging(policy.max_lag);
         return Verdict::replica(Some(lagging), Score::Set(score::REPLICA_LAGGING));

@@ -100,14 +100,20 @@ fn forbidden(server: &Server, record: &Record, candidacy: &Candidacy) -> Option<
         return Some(Reason::FormerPrimaryServes(epoch.node.clone()));
     }
     // The operator may accept that, where there is nobody else.
-    if record.quarantined && !(candidacy.loss_accepted && candidacy.is_last()) {
-        return Some(Reason::Quarantined);
+    let quarantine = record
+        .broken_history(epoch)
+        .or(record.quarantined.then_some(Reason::Quarantined));
+    if quarantine.is_some() && !(candidacy.loss_accepted && candidacy.is_last()) {
+        return quarantine;
     }
     server.gtid_problem()
 }
 
 /// Why the reports do not prove that no acknowledged transaction is missing; none: they do.
 pub(super) fn unproven(record: &Record, candidacy: &Candidacy) -> Option<Reason> {
+    if let Some(cause) = &record.skipped {
+        return Some(Reason::Skipped(cause.clone()));
+    }
     let silent = silent_survivors(candidacy);
     let no_report = || (!silent.is_empty()).then(|| Reason::NoReport { nodes: silent.clone() });
     let Some(epoch) = &candidacy.epoch else {

@@ -81,10 +81,12 @@ pub(crate) enum Reason {
     #[error("the applier waits for a lock ({0}): end the session that holds it")]
     ApplierBlocked(String),
     #[error(
-        "this replica skips a part of what is committed ({0}), which no promotion notices: remove that from the server's \
-         configuration file, and rebuild this node from the primary if the skipped part matters"
+        "this replica skips a part of what is committed ({0}), so it is not promoted: remove that setting and run baton \
+         rebuild, or set the parameter loss=bounded to keep it"
     )]
     Filtered(String),
+    #[error("this replica may have skipped transactions ({0}), so rows may be missing: rebuild it from the primary")]
+    Skipped(String),
     #[error("this node cannot follow primary {primary}: {how}")]
     CannotFollow { primary: String, how: String },
     #[error(
@@ -119,6 +121,15 @@ pub(crate) enum Reason {
          GLOBAL gtid_slave_pos (MariaDB) or gtid_purged (MySQL), or rebuild this node from primary {0}"
     )]
     NoPosition(String),
+    #[error(
+        "quarantined: this node's GTID position was reset or set back, so it no longer describes the data; rebuild this node"
+    )]
+    GtidsReset,
+    #[error(
+        "quarantined: the primary's GTID history has a break (RESET MASTER, an import that set gtid_purged, or a forced \
+         promotion), so replication cannot bring this node up to date; rebuild it"
+    )]
+    OlderGeneration,
     /// The primary with which this node was compared is away.
     #[error(
         "quarantined since the last comparison with a primary: the log of this node says why; it is compared again as soon as \
@@ -231,8 +242,9 @@ impl Reason {
     pub(crate) fn cure(&self) -> Option<Cure> {
         match self {
             Reason::ApplierFailed(_) => Some(Cure::Repair),
+            Reason::ReceiverFailed(error) if error.is_missing_binlog() => Some(Cure::Rebuild),
             Reason::Outdated(_) => Some(Cure::Restart),
-            Reason::WrittenOnReplica { .. } => Some(Cure::Rebuild),
+            Reason::WrittenOnReplica { .. } | Reason::Skipped(_) => Some(Cure::Rebuild),
             Reason::NotProven { .. }
             | Reason::AckerIncomplete { .. }
             | Reason::PrimaryIncomplete { .. }
@@ -250,6 +262,8 @@ impl Reason {
         match self {
             Reason::AheadOfPrimary { .. }
             | Reason::ReceivedBeyondPrimary { .. }
+            | Reason::GtidsReset
+            | Reason::OlderGeneration
             | Reason::DamagedTables
             | Reason::LostOwnTransactions(_)
             | Reason::NoPosition(_)

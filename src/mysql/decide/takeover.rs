@@ -38,7 +38,16 @@ pub(crate) fn takeover(
     policy: Policy,
     instances: Option<usize>,
 ) -> Takeover {
+    if candidate
+        .status
+        .is_some_and(|status| status.predates(candidate.node, epoch))
+    {
+        return Takeover::Refused(Reason::OlderGeneration);
+    }
+    let was_primary = epoch.is_some_and(|epoch| epoch.node == candidate.node);
+    let replica_status = if was_primary { None } else { candidate.status };
     let record = Record {
+        skipped: replica_status.and_then(|status| status.skipped.clone()),
         acker: candidate.status.map(|status| status.acker.clone()).unwrap_or_default(),
         quarantined: candidate.quarantined,
         ..Record::default()
@@ -79,9 +88,14 @@ pub(crate) fn takeover(
         instances,
         ..Candidacy::alone(policy)
     };
-    match next_step(candidate.server, &record, candidate.source, &candidacy) {
-        Promotion::Refuse(reason) => Takeover::Refused(reason),
-        _ if !policy.semi_sync || unproven(&record, &candidacy).is_some() => Takeover::Unproven,
-        _ => Takeover::Safe,
+    match (
+        next_step(candidate.server, &record, candidate.source, &candidacy),
+        unproven(&record, &candidacy),
+    ) {
+        (Promotion::Refuse(reason), _) => Takeover::Refused(reason),
+        // The refusal follows once the backlog is applied.
+        (_, Some(reason)) if candidacy.must_be_proven() => Takeover::Refused(reason),
+        (_, None) if policy.semi_sync => Takeover::Safe,
+        _ => Takeover::Unproven,
     }
 }

@@ -155,6 +155,7 @@ pub(crate) fn epoch(node: &str, number: u64, position: &str) -> Epoch {
         required: 1,
         baseline: list(position),
         version: 1,
+        generation: 0,
     }
 }
 

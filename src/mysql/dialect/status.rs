@@ -131,6 +131,8 @@ fn filter(status: &Row, more: &[&str]) -> Result<Option<String>> {
     Ok(match status.text(&["Using_Gtid", "Auto_Position"])? {
         "No" => Some("MASTER_USE_GTID=no".to_owned()),
         "0" => Some("SOURCE_AUTO_POSITION=0".to_owned()),
-        _ => None,
+        // MySQL ignores the counter under GTIDs.
+        "1" => None,
+        _ => (status.number(&["Skip_Counter"])? > 0).then(|| "sql_slave_skip_counter".to_owned()),
     })
 }

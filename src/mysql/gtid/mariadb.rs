@@ -54,6 +54,19 @@ impl GtidList {
         })
     }
 
+    /// How many transactions this position is ahead of `other`: sequence numbers have no gaps.
+    pub(super) fn count_beyond(&self, other: &GtidList) -> u64 {
+        let last = |domain| {
+            other
+                .iter()
+                .find(|gtid| gtid.domain == domain)
+                .map_or(0, |gtid| gtid.sequence)
+        };
+        self.iter()
+            .map(|gtid| gtid.sequence.saturating_sub(last(gtid.domain)))
+            .sum()
+    }
+
     /// The last sequence number that `server` wrote in `domain`.
     fn sequence(&self, domain: u32, server: u32) -> Option<u64> {
         self.0.get(&(domain, server)).copied()
@@ -221,21 +234,6 @@ impl GtidState {
     fn never_received(&self, other: &GtidState) -> GtidList {
         let arrived = |gtid: &Gtid| self.received.sequence(gtid.domain, gtid.server) >= Some(gtid.sequence);
         self.lacks(other).iter().filter(|gtid| !arrived(gtid)).collect()
-    }
-
-    /// How many transactions `primary` has executed that this server has not: sequence numbers have no gaps.
-    pub(crate) fn distance_to(&self, primary: &GtidState) -> u64 {
-        let mine = self.resume_position();
-        let last = |domain| {
-            mine.iter()
-                .find(|gtid| gtid.domain == domain)
-                .map_or(0, |gtid| gtid.sequence)
-        };
-        let theirs = primary.resume_position();
-        theirs
-            .iter()
-            .map(|gtid| gtid.sequence.saturating_sub(last(gtid.domain)))
-            .sum()
     }
 
     /// The position from which to go on replicating: what was applied or written here, last per domain.

@@ -35,6 +35,15 @@ impl Position {
         }
     }
 
+    /// How many transactions this position is ahead of `other`. On MariaDB only the sequence numbers of each domain count.
+    pub(crate) fn count_beyond(&self, other: &Position) -> u64 {
+        self.list.count_beyond(&other.list) + self.set.subtract(&other.set).len()
+    }
+
+    pub(crate) fn reaches(&self, other: &Position) -> bool {
+        other.count_beyond(self) == 0
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty() && self.set.is_empty()
     }
@@ -179,8 +188,7 @@ impl GtidState {
 
     /// How many transactions `primary` has executed that this server has not.
     pub(crate) fn distance_to(&self, primary: &GtidState) -> u64 {
-        let missing = primary.mysql.executed.subtract(&self.mysql.executed);
-        self.mariadb.distance_to(&primary.mariadb) + missing.len()
+        primary.resume_position().count_beyond(&self.resume_position())
     }
 
     /// The position from which this server goes on replicating: what it applied or wrote.

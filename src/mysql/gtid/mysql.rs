@@ -102,6 +102,18 @@ impl GtidSet {
         read(text).map_err(|part| not_a_set(part, text))
     }
 
+    pub(crate) fn single(uuid: u128, number: u64) -> GtidSet {
+        let source = Source {
+            uuid: Uuid(uuid),
+            tag: None,
+        };
+        let interval = Interval {
+            first: number,
+            last: number,
+        };
+        GtidSet([(source, [interval].into_iter().collect())].into())
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

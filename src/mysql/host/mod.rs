@@ -1,7 +1,9 @@
 //! The real node: its server, its files, Pacemaker's tools. Implements the seams of `node.rs`; decides nothing.
 
+mod audit;
 mod cluster;
 pub(super) mod history;
+pub(super) mod locks;
 mod rebuild;
 mod server;
 pub(super) mod store;

@@ -7,8 +7,10 @@ use crate::error::Result;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{Database, LocalServer, Source};
-use crate::mysql::server::{binlog_copy, connect, daemon, datadir, disk, launch, observe, read_only, stop_replication};
-use crate::mysql::state::{Disk, Liveness, Record, Seen, Server};
+use crate::mysql::server::{
+    binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, stop_replication,
+};
+use crate::mysql::state::{Disk, Liveness, LogEnd, Record, Seen, Server};
 
 /// Kept back to kill a server that does not become read-only.
 const KILL_RESERVE: Duration = Duration::from_secs(5);
@@ -37,6 +39,21 @@ impl LocalServer for Host<'_> {
 
     fn look(&self, limit: Duration) -> Result<Seen> {
         observe::local(self.config, limit)
+    }
+
+    fn audit(&self, look: &dyn Fn() -> Result<Seen>) -> Result<Seen> {
+        if self.cluster.is_some() {
+            self.audit_server(look)
+        } else {
+            look()
+        }
+    }
+
+    fn binlog_end(&self, base: &str) -> Result<Option<LogEnd>> {
+        if base.is_empty() {
+            return Ok(None);
+        }
+        log_files::end(base.as_ref())
     }
 
     fn probe_disk(&self, limit: Duration) -> Result<Disk> {

@@ -11,7 +11,7 @@ use crate::sys::files::{self, RUN_DIRECTORY};
 use crate::sys::process;
 
 const DIRECTORY: &str = "/var/lib/baton";
-/// So often a primary looks for a restored old configuration, if it has no other reason to, and a quarantined node for new data.
+/// So often a quarantined node looks for new data.
 const PERIOD: Duration = Duration::from_secs(60);
 
 /// The directory of one resource on this node.
@@ -41,8 +41,12 @@ impl Host<'_> {
 
     /// Whether [`PERIOD`] has passed since this was true last.
     pub(super) fn is_time(&self, what: &str) -> Result<bool> {
+        self.is_due(what, PERIOD)
+    }
+
+    fn is_due(&self, what: &str, period: Duration) -> Result<bool> {
         let path = self.mark(what);
-        if age(&path).is_some_and(|age| age < PERIOD) {
+        if age(&path).is_some_and(|age| age < period) {
             return Ok(false);
         }
         write_mark(&path, "")?;
@@ -50,7 +54,7 @@ impl Host<'_> {
     }
 
     /// A file whose time of change counts.
-    fn mark(&self, name: &str) -> PathBuf {
+    pub(super) fn mark(&self, name: &str) -> PathBuf {
         Path::new(RUN_DIRECTORY).join(format!("{}.{name}", self.instance()))
     }
 }
@@ -97,8 +101,8 @@ impl Store for Host<'_> {
         Ok(Duration::ZERO)
     }
 
-    fn is_time_to_compare(&self) -> Result<bool> {
-        self.is_time("compared")
+    fn is_time_to_compare(&self, period: Duration) -> Result<bool> {
+        self.is_due("compared", period)
     }
 
     fn boot_id(&self) -> Result<String> {

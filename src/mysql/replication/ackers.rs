@@ -19,6 +19,9 @@ const STEPS: usize = 8;
 /// How long an acker may take to say what it received.
 const ASK: Duration = Duration::from_secs(1);
 
+/// How often a primary with nothing else to do verifies the epoch in the CIB, and what its ackers received.
+const COMPARE: Duration = Duration::from_secs(60);
+
 /// The result of a check of the list.
 #[derive(Debug)]
 pub(crate) enum Checked {
@@ -55,8 +58,11 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<St
     let policy = resource.config.policy;
     let settled = is_settled(own, &server.semi_sync, policy, resource.context.instances);
     let nothing_new = settled && gone.is_empty() && !findings.stalled && !findings.unacknowledged;
-    if nothing_new && !resource.store.is_time_to_compare()? {
-        return Ok(Checked::Settled);
+    if nothing_new {
+        if !resource.store.is_time_to_compare(COMPARE)? {
+            return Ok(Checked::Settled);
+        }
+        findings.unacknowledged = is_undelivered(resource, server, own);
     }
     for _ in 0..STEPS {
         let record = resource.store.record()?;
@@ -161,6 +167,12 @@ fn step(
         }
     }
     Ok(true)
+}
+
+/// Whether too few ackers have what this primary committed, for example because a replica outside the cluster acknowledges.
+fn is_undelivered(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> bool {
+    let committed = server.gtids.resume_position();
+    behind(resource, epoch, &committed) + epoch.required > epoch.ackers.len()
 }
 
 /// How many ackers have not received what the primary had a moment ago. One that cannot be asked may acknowledge all the same.

@@ -25,7 +25,7 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
         resource.remember(|record| record.restarts_receiver = false)?;
     }
     let acknowledges = server.semi_sync.replica_acknowledges && server.semi_sync.replica_enabled;
-    let is_fit = server.is_fit_to_acknowledge(policy) && record.acker.has_all_received(server);
+    let is_fit = server.is_fit_to_acknowledge(&record, policy) && record.acker.has_all_received(server);
     // The usual case needs no question to the cluster.
     if acknowledges && is_fit && !record.dropped_tail {
         note_relay_log(resource, server)?;
@@ -87,7 +87,7 @@ fn stop(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
     let next = record.acker.next(resource.listed_number(Some(epoch)));
     publish(
         resource,
-        match server.is_fit_to_acknowledge(resource.config.policy) {
+        match server.is_fit_to_acknowledge(&record, resource.config.policy) {
             true => Request::Number(next),
             false => Request::Leave(epoch.number),
         },
@@ -173,8 +173,10 @@ pub(crate) fn leave(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<()
 pub(crate) fn publish(resource: &Resource<'_>, request: Request) -> Result<()> {
     let record = resource.store.record()?;
     resource.cluster.publish_acker_status(&AckerStatus {
+        quarantined: record.quarantined || record.is_barred_by_skips(resource.config.policy),
+        generation: (!record.is_new()).then_some(record.generation),
+        skipped: record.skipped,
         acker: record.acker,
         request,
-        quarantined: record.quarantined,
     })
 }

@@ -23,8 +23,11 @@ const ASK: Duration = Duration::from_secs(3);
 /// # Errors
 /// When the primary cannot be asked, or does not serve as primary.
 pub(crate) fn run(resource: &Resource<'_>, primary: &str, epoch: Option<&Epoch>) -> Result<Option<Reason>> {
-    let server = resource.observe()?;
+    let server = resource.observe_audited()?;
     let record = resource.store.record()?;
+    if let Some(reason) = record.broken_history(epoch) {
+        return quarantine(resource, reason, epoch);
+    }
     if follows(resource, &server, primary) && !record.quarantined {
         let own = record.own_transactions.clone();
         let own = own.unwrap_or_else(|| server.own_transactions());
@@ -183,6 +186,8 @@ fn remember_following(record: &mut Record, own_transactions: Position, epoch: Op
     record.restarts_receiver = false;
     record.quarantined = false;
     record.damage = None;
+    record.primary_binlog = None;
+    record.generation = epoch.map_or(0, |epoch| epoch.generation);
     record.awaits_successor_of = 0;
     record.own_transactions = Some(own_transactions);
     if let Some(epoch) = epoch.filter(|_| record.acker.number > 0) {

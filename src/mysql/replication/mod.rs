@@ -2,6 +2,7 @@
 
 pub(super) mod ackers;
 pub(super) mod acknowledge;
+pub(super) mod detached;
 pub(super) mod follow;
 pub(super) mod source;
 pub(super) mod survivors;

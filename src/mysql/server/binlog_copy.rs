@@ -2,8 +2,9 @@
 //! client, but somebody may want their statements.
 
 use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use super::log_files::{self, entries};
 use crate::error::{Error, Result};
 use crate::mysql::state::Record;
 use crate::ocf::log;
@@ -19,7 +20,7 @@ const COPIES: usize = 8;
 /// # Errors
 /// When there is no copy: then crash recovery must remove nothing.
 pub(crate) fn copy_tail(directory: &Path, record: &Record) -> Result<()> {
-    let mut logs = logs(Path::new(&record.binlog_base))?;
+    let mut logs = log_files::list(Path::new(&record.binlog_base))?;
     logs.drain(..logs.len().saturating_sub(FILES));
     let archive = directory.join("archive");
     let place = archive.join(format!("epoch-{:06}", record.last_opened()));
@@ -35,25 +36,6 @@ pub(crate) fn copy_tail(directory: &Path, record: &Record) -> Result<()> {
     remove_old(&archive)
 }
 
-/// The files `base.000001` and so on, in their order.
-fn logs(base: &Path) -> Result<Vec<PathBuf>> {
-    let (Some(directory), Some(stem)) = (base.parent(), base.file_name()) else {
-        return Err(Error::State(
-            "this node's record does not say where the binary logs are".to_owned(),
-        ));
-    };
-    let is_log = |path: &PathBuf| {
-        let numbered = path
-            .extension()
-            .is_some_and(|number| number.as_encoded_bytes().iter().all(u8::is_ascii_digit));
-        path.file_stem() == Some(stem) && numbered
-    };
-    let mut found = entries(directory)?;
-    found.retain(is_log);
-    found.sort();
-    Ok(found)
-}
-
 /// Follows no link: the server's account owns the directory.
 fn copy(log: &Path, place: &Path) -> Result<()> {
     let target = place.join(log.file_name().unwrap_or_default());
@@ -63,12 +45,6 @@ fn copy(log: &Path, place: &Path) -> Result<()> {
     std::io::copy(&mut from, &mut to)
         .and_then(|_| to.sync_all())
         .map_err(failed)
-}
-
-fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
-    let failed = |error| Error::file("cannot look into", directory, error);
-    let entries = std::fs::read_dir(directory).map_err(failed)?;
-    entries.map(|entry| Ok(entry.map_err(failed)?.path())).collect()
 }
 
 fn remove_old(archive: &Path) -> Result<()> {
@@ -84,24 +60,6 @@ fn remove_old(archive: &Path) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_last_logs_are_found_and_nothing_else() {
-        let directory = tempfile::tempdir().unwrap();
-        for name in [
-            "binlog.000009",
-            "binlog.000010",
-            "binlog.index",
-            "binlog.state",
-            "relay.000011",
-        ] {
-            std::fs::write(directory.path().join(name), name).unwrap();
-        }
-        let found = logs(&directory.path().join("binlog")).unwrap();
-        let names: Vec<_> = found.iter().map(|path| path.file_name().unwrap().to_owned()).collect();
-        assert_eq!(names, ["binlog.000009", "binlog.000010"]);
-        assert!(logs(Path::new("")).is_err(), "nobody noted where they are");
-    }
 
     #[test]
     fn only_the_newest_copies_stay() {

@@ -73,7 +73,7 @@ pub(crate) fn is_same(known: &str, found: &str) -> bool {
 }
 
 /// The inode number alone is not enough: the file system uses it again.
-fn named(name: &str, meta: &Metadata) -> String {
+pub(super) fn named(name: &str, meta: &Metadata) -> String {
     let born = meta
         .created()
         .ok()

@@ -6,6 +6,8 @@ pub(super) mod daemon;
 pub(super) mod datadir;
 pub(super) mod disk;
 pub(super) mod launch;
+pub(super) mod log_events;
+pub(super) mod log_files;
 pub(super) mod logged;
 pub(super) mod observe;
 pub(super) mod outdated;

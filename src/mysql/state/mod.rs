@@ -3,6 +3,7 @@
 //! Invariant: no I/O here, no decisions.
 
 mod record;
+mod sample;
 mod semi_sync;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::gtid::{GtidState, Position};
 use crate::sys::process::Process;
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role};
+pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};
 pub(crate) use semi_sync::{NO_FALLBACK_MS, SemiSync};
 
 /// The server process that owns the data directory.
@@ -197,6 +199,14 @@ pub(crate) struct Epoch {
     pub(crate) baseline: Position,
     /// How often they changed.
     pub(crate) version: u64,
+    /// Counts the breaks in the cluster's GTID history, such as RESET MASTER on a primary. GTIDs of different generations
+    /// cannot be compared.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) generation: u64,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 impl Epoch {
@@ -231,6 +241,21 @@ pub(crate) struct AckerStatus {
     /// What it has counts for nobody.
     #[serde(default)]
     pub(crate) quarantined: bool,
+    /// [`Record::generation`]; none for new data, and from an older release.
+    #[serde(default)]
+    pub(crate) generation: Option<u64>,
+    /// [`Record::skipped`].
+    #[serde(default)]
+    pub(crate) skipped: Option<String>,
+}
+
+impl AckerStatus {
+    /// Whether `node`, which published this, has data of an older generation. A primary does not update its status.
+    pub(crate) fn predates(&self, node: &str, epoch: Option<&Epoch>) -> bool {
+        self.generation
+            .zip(epoch)
+            .is_some_and(|(generation, epoch)| generation < epoch.generation && epoch.node != node)
+    }
 }
 
 /// What the last monitor of a node found wrong there, for the administrator's commands on all nodes.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Epoch, Server};
+use super::{Epoch, LogFile, Server};
 use crate::mysql::gtid::Position;
 
 /// Which role this node last took.
@@ -55,12 +55,25 @@ pub(crate) struct Record {
     /// Crash recovery removed unconfirmed transactions of this former primary. Until it has them again, it must follow as an
     /// acker: otherwise MariaDB skips them in silence when it receives them.
     pub(crate) dropped_tail: bool,
+    /// The [`Epoch::generation`] that this node's data belongs to.
+    pub(crate) generation: u64,
+    /// The newest binary log file seen since this node was promoted; none once it follows another node.
+    pub(crate) primary_binlog: Option<LogFile>,
+    /// This node's GTID position went backwards, so it no longer describes the data.
+    pub(crate) gtids_reset: bool,
+    /// Why this replica may count transactions as executed that it never applied.
+    pub(crate) skipped: Option<String>,
 }
 
 impl Record {
     /// Whether this node has neither followed a primary with these data, nor been one.
     pub(crate) fn is_new(&self) -> bool {
         self.own_transactions.is_none() && self.epoch.is_none()
+    }
+
+    /// Whether this node has followed a primary since it last was one.
+    pub(crate) fn has_followed(&self) -> bool {
+        self.own_transactions.is_some()
     }
 
     /// The last epoch that this node opened; 0 when it never was primary.

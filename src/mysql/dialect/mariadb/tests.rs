@@ -50,6 +50,7 @@ fn replica(columns: &[(&str, Option<&str>)]) -> Row {
         ("Last_SQL_Error", Some("")),
         ("Seconds_Behind_Master", Some("0")),
         ("Gtid_IO_Pos", Some("0-1-9")),
+        ("Skip_Counter", Some("0")),
         ("Using_Gtid", Some("Slave_Pos")),
     ];
     all.extend(

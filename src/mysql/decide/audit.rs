@@ -1,0 +1,56 @@
+//! Compares a server with an earlier sample of it. These checks look at effects, so they hold whichever statement caused them.
+
+use super::reason::Reason;
+use crate::mysql::config::Policy;
+use crate::mysql::gtid::Position;
+use crate::mysql::state::{Epoch, LogFile, Record, Sample, Server, Transaction};
+
+/// Whether the binary log was started over since `noted` was its newest file. `same_name` has that file's path now.
+pub(crate) fn binlog_was_reset(noted: &LogFile, same_name: Option<&LogFile>, newest: &LogFile) -> bool {
+    match same_name {
+        Some(file) => file != noted,
+        None => newest.number < noted.number,
+    }
+}
+
+/// Whether transactions that a replica had received are now neither in its relay log nor executed.
+pub(crate) fn backlog_vanished(earlier: &Sample, now: &Sample, server: &Server) -> bool {
+    earlier.acker == now.acker
+        && !server.gtids.has_received(&earlier.backlog)
+        && !now.executed.reaches(&earlier.backlog)
+}
+
+/// Skipping a transaction requires a stopped applier, so the binary log is only read after one.
+pub(crate) fn may_have_skipped(earlier: &Sample, now: &Sample) -> bool {
+    let ran_throughout = earlier.applier_thread.is_some() && earlier.applier_thread == now.applier_thread;
+    !ran_throughout && now.source.is_some() && now.source == earlier.source && !earlier.logged.reaches(&now.executed)
+}
+
+/// How many transactions after `from` and up to `to` a replica did not apply. It logs each one that it applies; an empty
+/// transaction under its own server ID stands in for a skipped one.
+pub(crate) fn count_skipped(from: &Position, to: &Position, logged: &[Transaction], server_id: u32) -> u64 {
+    let mut applied = 0;
+    for transaction in logged {
+        let gtid = &transaction.gtid;
+        let in_range = gtid.is_empty() || to.reaches(gtid) && !from.reaches(gtid);
+        let injected = transaction.server_id == server_id && transaction.statements.is_empty() && !transaction.has_rows;
+        applied += u64::from(in_range && !injected);
+    }
+    to.count_beyond(from).saturating_sub(applied)
+}
+
+impl Record {
+    /// Why this node's GTIDs cannot be compared with those of the cluster.
+    pub(crate) fn broken_history(&self, epoch: Option<&Epoch>) -> Option<Reason> {
+        if self.gtids_reset {
+            return Some(Reason::GtidsReset);
+        }
+        let is_outdated = !self.is_new() && self.generation < epoch?.generation;
+        is_outdated.then_some(Reason::OlderGeneration)
+    }
+
+    /// Whether skipped transactions keep this replica from acknowledging, and from being a source for a successor.
+    pub(crate) fn is_barred_by_skips(&self, policy: Policy) -> bool {
+        self.skipped.is_some() && policy.demands_proof()
+    }
+}

@@ -1,0 +1,185 @@
+//! Samples the local server, compares it with the previous sample (`decide::audit`), and records what was found.
+//!
+//! A sample is replaced only after its findings are stored, so a failed audit is repeated by the next action.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::Host;
+use super::locks::Guarded;
+use crate::error::{Error, Result};
+use crate::mysql::decide::ackers::{ClusterEpoch, compare_epochs};
+use crate::mysql::decide::audit::{backlog_vanished, binlog_was_reset, count_skipped, may_have_skipped};
+use crate::mysql::gtid::Position;
+use crate::mysql::node::{ClusterState, LocalServer, Store};
+use crate::mysql::server::{log_events, log_files};
+use crate::mysql::state::{Answer, Epoch, LogEnd, Record, Role, Sample, Seen, Server, Transaction};
+use crate::ocf::log;
+use crate::sys::files;
+
+const SAMPLE: &str = "sample";
+/// How long an action may read the binary log.
+const READING: Duration = Duration::from_secs(2);
+
+impl Host<'_> {
+    /// See [`LocalServer::audit`].
+    pub(super) fn audit_server(&self, look: &dyn Fn() -> Result<Seen>) -> Result<Seen> {
+        let Some(_lock) = self.try_lock(Guarded::Positions)? else {
+            return look();
+        };
+        let record = self.record()?;
+        let binlog_end = self.binlog_end(&record.binlog_base)?;
+        let seen = look()?;
+        let Seen::Running(process, Answer::Server(server)) = &seen else {
+            self.audit_primary_binlog(&record)?;
+            return Ok(seen);
+        };
+        let now = Sample::of(process.pid, binlog_end, server, &record);
+        let earlier = files::read(&self.mark(SAMPLE))?.and_then(|json| serde_json::from_slice::<Sample>(&json).ok());
+        if !self.audit_primary_binlog(&record)?
+            && let Some(earlier) = &earlier
+        {
+            self.compare(earlier, &now, server, &record)?;
+        }
+        if let Some(filter) = server.link.as_ref().and_then(|link| link.filter.as_ref())
+            && record.has_followed()
+            && server.is_attached()
+        {
+            self.note_skipped(filter)?;
+        }
+        if record.role == Role::Primary && record.generation > 0 {
+            self.resume_sequence(server);
+        }
+        if earlier.as_ref() != Some(&now) {
+            let json = serde_json::to_string(&now).map_err(|error| Error::State(error.to_string()))?;
+            self.mark_as(SAMPLE, &json)?;
+        }
+        Ok(seen)
+    }
+
+    /// For a deliberate change of positions, under [`Guarded::Positions`].
+    pub(in crate::mysql) fn forget_sample(&self) -> Result<()> {
+        files::remove(&self.mark(SAMPLE))
+    }
+
+    pub(super) fn note_skipped(&self, cause: &str) -> Result<()> {
+        self.resource().remember(|record| {
+            record.skipped.get_or_insert_with(|| cause.to_owned());
+        })
+    }
+
+    /// Returns whether the binary log that this node wrote as primary was reset. That shows even after the server has died.
+    fn audit_primary_binlog(&self, record: &Record) -> Result<bool> {
+        if record.role != Role::Primary && record.primary_binlog.is_none() {
+            return Ok(false);
+        }
+        let Some(LogEnd { file: newest, .. }) = self.binlog_end(&record.binlog_base)? else {
+            return Ok(false);
+        };
+        let was_reset = match &record.primary_binlog {
+            Some(noted) => binlog_was_reset(noted, log_files::current(noted)?.as_ref(), &newest),
+            None => false,
+        };
+        if was_reset {
+            self.note_break(record, "the binary log was reset")?;
+        }
+        self.resource()
+            .remember(|record| record.primary_binlog = Some(newest))?;
+        Ok(was_reset)
+    }
+
+    fn compare(&self, earlier: &Sample, now: &Sample, server: &Server, record: &Record) -> Result<()> {
+        if backlog_vanished(earlier, now, server) {
+            log::warning(&format!(
+                "received transactions up to {} are no longer in the relay log",
+                earlier.backlog
+            ));
+            self.resource().remember(|record| {
+                record.acker.relay_log = None;
+                record.acker.completed_epoch = 0;
+            })?;
+        }
+        if earlier.pid != now.pid || record.is_new() {
+            return Ok(());
+        }
+        if !server.gtids.resume_position().reaches(&earlier.executed) {
+            let (from, to) = (&earlier.executed, &now.executed);
+            return self.note_break(record, &format!("the GTID position went back from '{from}' to '{to}'"));
+        }
+        let Some(start) = &earlier.binlog_end else {
+            return Ok(());
+        };
+        if log_files::current(&start.file)?.as_ref() != Some(&start.file) || server.gtid_problem().is_some() {
+            return Ok(());
+        }
+        // Nothing since `start` was purged, so every newer transaction must be in the binary log.
+        if !earlier.logged.reaches(&server.purged) {
+            let cause = "gtid_purged was set";
+            if earlier.source.is_some() {
+                self.note_skipped(cause)?;
+            } else if !record.has_followed() {
+                self.note_break(record, cause)?;
+            }
+        } else if may_have_skipped(earlier, now) {
+            match self.logged_since(start, server) {
+                Ok(logged) if count_skipped(&earlier.logged, &now.executed, &logged, server.server_id) == 0 => {}
+                Ok(_) => self.note_skipped(&format!("its binary log has a gap before {}", now.executed))?,
+                Err(error) => log::warning(&format!(
+                    "cannot check whether the applier skipped transactions: {error}"
+                )),
+            }
+        }
+        Ok(())
+    }
+
+    fn logged_since(&self, start: &LogEnd, server: &Server) -> Result<Vec<Transaction>> {
+        let deadline = self.context.deadline.within(READING);
+        let mut logged = log_events::transactions(&start.file.path, start.offset, deadline, |_| true)?;
+        let files = log_files::list(Path::new(&server.binlog_base))?;
+        for path in files.iter().skip_while(|path| **path != start.file.path).skip(1) {
+            logged.extend(log_events::transactions(path, 0, deadline, |_| true)?);
+        }
+        Ok(logged)
+    }
+
+    /// The last primary's data is authoritative, so it starts a new generation. Any other node is quarantined.
+    fn note_break(&self, record: &Record, cause: &str) -> Result<()> {
+        if let Some(own) = &record.epoch
+            && !record.has_followed()
+            && !matches!(compare_epochs(self.epoch()?, own), ClusterEpoch::Later(_))
+        {
+            log::error(&format!("{cause} on the primary: every replica needs `baton rebuild`"));
+            let epoch = Epoch {
+                generation: own.generation + 1,
+                position: Position::default(),
+                baseline: Position::default(),
+                required: 0,
+                version: own.version + 1,
+                ..own.clone()
+            };
+            self.resource().remember(|record| {
+                record.generation = epoch.generation;
+                record.epoch = Some(epoch.clone());
+            })?;
+            return self.store_epoch(&epoch);
+        }
+        log::error(&format!("{cause}: this node needs `baton rebuild`"));
+        self.resource().remember(|record| {
+            record.gtids_reset = true;
+            record.quarantined = true;
+        })
+    }
+
+    /// After RESET MASTER, MariaDB counts from 1 but keeps `gtid_slave_pos`, which would hide the new transactions. Setting that
+    /// variable again makes the server count on from there.
+    fn resume_sequence(&self, server: &Server) {
+        let position = server.gtids.resume_position();
+        if !server.binlog_position.reaches(&server.gtids.applied())
+            && let Err(error) = self
+                .connect()
+                .and_then(|mut database| database.adopt_position(&position))
+        {
+            log::warning(&format!("cannot continue the GTID sequence after {position}: {error}"));
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! Keeps `baton repair` and the agent's actions from changing the local server at the same time.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::Host;
+use crate::error::Result;
+use crate::sys::files::{self, Lock, RUN_DIRECTORY};
+
+const PATIENCE: Duration = Duration::from_secs(60);
+const STEP: Duration = Duration::from_millis(20);
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Guarded {
+    /// Held by a promotion, and by a repair from its last check to its last change.
+    Role,
+    /// Held by an audit, and by a repair that removes GTIDs.
+    Positions,
+}
+
+impl Host<'_> {
+    pub(super) fn try_lock(&self, guarded: Guarded) -> Result<Option<Lock>> {
+        files::private_directory(Path::new(RUN_DIRECTORY))?;
+        Lock::try_take(&self.mark(match guarded {
+            Guarded::Role => "role.lock",
+            Guarded::Positions => "positions.lock",
+        }))
+    }
+
+    pub(crate) fn lock(&self, guarded: Guarded) -> Result<Lock> {
+        let deadline = self.context.deadline.within(PATIENCE);
+        deadline.poll("the end of a promotion or repair on this node", STEP, || {
+            self.try_lock(guarded)
+        })
+    }
+}

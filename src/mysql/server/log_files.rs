@@ -1,0 +1,80 @@
+//! The files of a binary log or relay log. Needs no running server, and takes none of its locks.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use super::datadir;
+use crate::error::{Error, Result};
+use crate::mysql::state::{LogEnd, LogFile};
+
+/// The files `base.000001` and so on, oldest first.
+pub(crate) fn list(base: &Path) -> Result<Vec<PathBuf>> {
+    let (Some(directory), Some(stem)) = (base.parent(), base.file_name()) else {
+        return Err(Error::State(
+            "this node's record does not say where the binary logs are".to_owned(),
+        ));
+    };
+    let mut found = entries(directory)?;
+    found.retain(|path| path.file_stem() == Some(stem) && number(path).is_some());
+    found.sort_by_key(|path| number(path));
+    Ok(found)
+}
+
+/// The end of the newest file; none if there is no file.
+pub(crate) fn end(base: &Path) -> Result<Option<LogEnd>> {
+    list(base)?.last().map_or(Ok(None), |path| end_of(path))
+}
+
+/// The file that now has the path of `noted`.
+pub(crate) fn current(noted: &LogFile) -> Result<Option<LogFile>> {
+    Ok(end_of(&noted.path)?.map(|end| end.file))
+}
+
+fn end_of(path: &Path) -> Result<Option<LogEnd>> {
+    let metadata = match std::fs::symlink_metadata(path) {
+        Ok(metadata) => metadata,
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(Error::file("cannot read", path, error)),
+    };
+    Ok(number(path).map(|number| LogEnd {
+        file: LogFile {
+            path: path.to_owned(),
+            number,
+            identity: datadir::named("inode", &metadata),
+        },
+        offset: metadata.len(),
+    }))
+}
+
+fn number(path: &Path) -> Option<u64> {
+    path.extension()?.to_str()?.parse().ok()
+}
+
+pub(super) fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
+    let failed = |error| Error::file("cannot look into", directory, error);
+    let entries = std::fs::read_dir(directory).map_err(failed)?;
+    entries.map(|entry| Ok(entry.map_err(failed)?.path())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_logs_are_found_and_nothing_else() {
+        let directory = tempfile::tempdir().unwrap();
+        for name in [
+            "binlog.000009",
+            "binlog.000010",
+            "binlog.index",
+            "binlog.state",
+            "relay.000011",
+        ] {
+            std::fs::write(directory.path().join(name), name).unwrap();
+        }
+        let found = list(&directory.path().join("binlog")).unwrap();
+        let names: Vec<_> = found.iter().map(|path| path.file_name().unwrap().to_owned()).collect();
+        assert_eq!(names, ["binlog.000009", "binlog.000010"]);
+        assert!(list(Path::new("")).is_err(), "nobody noted where they are");
+    }
+}

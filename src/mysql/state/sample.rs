@@ -1,0 +1,81 @@
+//! What one action saw of the server's GTIDs and binary log, for the next action to compare with: plain data.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Record, Server};
+use crate::mysql::gtid::Position;
+
+/// One file of a binary log or relay log.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct LogFile {
+    pub(crate) path: PathBuf,
+    pub(crate) number: u64,
+    /// Distinguishes the file from a later one with the same name.
+    pub(crate) identity: String,
+}
+
+/// The end of the binary log at one moment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LogEnd {
+    pub(crate) file: LogFile,
+    pub(crate) offset: u64,
+}
+
+/// A transaction in a log file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Transaction {
+    /// Empty if the GTID is anonymous or tagged.
+    pub(crate) gtid: Position,
+    pub(crate) server_id: u32,
+    pub(crate) offset: u64,
+    /// The start of each statement, without BEGIN and COMMIT.
+    pub(crate) statements: Vec<String>,
+    /// It has row events, or other events that may change data.
+    pub(crate) has_rows: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Sample {
+    /// The server process. Crash recovery may legitimately change positions.
+    pub(crate) pid: i32,
+    /// Read before the positions, so every transaction beyond `logged` comes after it.
+    pub(crate) binlog_end: Option<LogEnd>,
+    pub(crate) executed: Position,
+    /// Executed, or being committed.
+    pub(crate) logged: Position,
+    /// Received and not executed, and the acker number at that time.
+    pub(crate) backlog: Position,
+    pub(crate) acker: u64,
+    /// None until the agent has attached this replica.
+    pub(crate) source: Option<String>,
+    pub(crate) applier_thread: Option<u64>,
+}
+
+impl Sample {
+    pub(crate) fn of(pid: i32, binlog_end: Option<LogEnd>, server: &Server, record: &Record) -> Sample {
+        let mut logged = server.gtids.clone();
+        logged.add(&server.binlog_position);
+        let link = if record.has_followed() {
+            server.link.as_ref()
+        } else {
+            None
+        };
+        Sample {
+            pid,
+            binlog_end,
+            // A MariaDB replica's position does not depend on its own binary log.
+            executed: if record.has_followed() {
+                server.gtids.applied()
+            } else {
+                server.gtids.resume_position()
+            },
+            logged: logged.resume_position(),
+            backlog: server.gtids.pending(),
+            acker: record.acker.number,
+            source: link.map(|link| link.source.clone()),
+            applier_thread: link.and_then(|link| link.applier_thread),
+        }
+    }
+}
