@@ -18,8 +18,12 @@ mod cost;
 mod lab;
 #[path = "replication/load.rs"]
 mod load;
+#[path = "replication/pair.rs"]
+mod pair;
 #[path = "replication/relay.rs"]
 mod relay;
+#[path = "replication/sql.rs"]
+mod sql;
 #[path = "replication/transition.rs"]
 mod transition;
 
@@ -29,10 +33,14 @@ mod accounts;
 mod ackers;
 #[path = "replication/broken.rs"]
 mod broken;
+#[path = "replication/dead_ends.rs"]
+mod dead_ends;
 #[path = "replication/decisions/mod.rs"]
 mod decisions;
 #[path = "replication/diverged.rs"]
 mod diverged;
+#[path = "replication/evidence.rs"]
+mod evidence;
 #[path = "replication/facts.rs"]
 mod facts;
 #[path = "replication/failover.rs"]
@@ -47,7 +55,7 @@ mod repaired;
 mod restored;
 #[path = "replication/rows.rs"]
 mod rows;
-#[path = "replication/sql.rs"]
-mod sql;
+#[path = "replication/statements.rs"]
+mod statements;
 #[path = "replication/switchover.rs"]
 mod switchover;

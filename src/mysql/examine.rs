@@ -142,6 +142,9 @@ impl Overview {
 
     /// Tables that a crash may damage, in the data of this node. The others have the same.
     pub(crate) fn tables_at_risk(&self) -> Vec<Table> {
-        tables::not_crash_safe(&self.config.datadir)
+        // A server that does not answer is reported by another check.
+        let mut found = tables::in_memory(&self.config).unwrap_or_default();
+        found.extend(tables::not_crash_safe(&self.config.datadir));
+        found
     }
 }

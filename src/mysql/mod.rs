@@ -107,7 +107,10 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             }
             outcome
         }
-        Action::Promote => actions::promote::run(&resource),
+        Action::Promote => {
+            let _lock = host.lock(host::locks::Guarded::Role)?;
+            actions::promote::run(&resource)
+        }
         Action::Demote => actions::demote::run(&resource),
         Action::Notify => actions::notify::run(&resource),
         Action::ReloadAgent => actions::reload::run(&resource),

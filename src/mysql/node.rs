@@ -48,6 +48,8 @@ pub(crate) trait LocalServer {
     fn stop_replication(&self, database: &mut dyn Database) -> Result<()>;
     /// Stops the receiver, and leaves the applier running.
     fn stop_receiver(&self) -> Result<()>;
+    /// Applies as much of the relay log as possible, by force if necessary. Replication must be stopped.
+    fn salvage(&self, database: &mut dyn Database) -> Result<()>;
     /// Makes the server a replica of another node's, see [`Database::follow`].
     fn follow(
         &self,

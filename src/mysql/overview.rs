@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::config::{self, Config};
+use super::decide::monitor::{Prospect, may_take_over};
 use super::decide::reason::Reason;
 pub(crate) use super::decide::takeover::Takeover;
 use super::decide::takeover::{Candidate, takeover};
@@ -151,8 +152,9 @@ impl Overview {
             Some(condition) if condition.cure == Some(Cure::AcceptLoss) => Some(condition.reason.clone()),
             // Its agent may not have looked yet.
             _ => match takeover {
-                Takeover::Refused(reason) if reason.cure() == Some(Cure::AcceptLoss) => Some(reason.to_string()),
-                Takeover::Refused(_) | Takeover::Safe | Takeover::Unproven => None,
+                Takeover::Refused(reason) if reason.yields_to_accepted_loss() => Some(reason.to_string()),
+                Takeover::Refused(_) => None,
+                Takeover::Safe | Takeover::Unproven => self.stopped_candidate(node),
             },
         };
         let is_refused = |(_, takeover): &(&str, Takeover)| matches!(takeover, Takeover::Refused(_));
@@ -165,6 +167,24 @@ impl Overview {
         nodes
             .filter_map(|node| Some((node, quarantined(node)?.reason.clone())))
             .collect()
+    }
+
+    /// Why a node's agent does not offer it for a promotion that it would carry out.
+    fn stopped_candidate(&self, node: &str) -> Option<String> {
+        let server = self.member(node)?.server.as_ref().ok()?;
+        let link = server.link.as_ref()?;
+        let reason = link.problem()?;
+        let is_offered =
+            !server.is_attached() || may_take_over(link, &reason, &Prospect::Promotable, self.config.policy);
+        (!is_offered).then(|| reason.to_string())
+    }
+
+    /// Whether this node and another one each have transactions that the other lacks, so neither is promoted.
+    pub(crate) fn has_diverged(&self, node: &str) -> bool {
+        let outlooks = self.without(&[]);
+        outlooks
+            .iter()
+            .any(|(name, takeover)| *name == node && matches!(takeover, Takeover::Refused(Reason::Diverged { .. })))
     }
 
     /// How many transactions `member` has not executed yet, compared with `primary`.

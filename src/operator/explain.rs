@@ -75,7 +75,11 @@ fn explain(site: &Site, overview: &Overview, summary: &Summary, row: &Row, waiti
     }
     if let Some(condition) = member.and_then(|member| member.condition.as_ref()) {
         sentences.push(format!("Its agent says: {}.", condition.reason));
-        next.extend(condition.cure.map(|cure| cure_command(cure, &row.node)));
+        if primary.is_none() && overview.has_diverged(&row.node) {
+            next.push(format!("baton pause {}", row.node));
+        } else if primary.is_some() || condition.cure != Some(Cure::Rebuild) {
+            next.extend(condition.cure.map(|cure| cure_command(cure, &row.node)));
+        }
     }
     let serving = primary.and_then(|primary| overview.member(primary));
     if let Some((member, primary)) = member

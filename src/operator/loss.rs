@@ -129,6 +129,11 @@ fn describe_loss(overview: &Overview, candidates: &[&str], lost: &str) {
         known.join("; ")
     );
     screen::say_wrapped("", &text);
+    screen::say_wrapped(
+        "",
+        "The new primary first applies what it has received. Conflicting rows are overwritten, and a transaction that \
+         still fails is skipped and logged.",
+    );
 }
 
 /// A node that may still run something.

@@ -1,10 +1,10 @@
-//! `baton repair NODE`: a replica that stopped at a row which is there already gets the primary's row, and goes on.
+//! `baton repair NODE`: gets a replica past a duplicate row, or past errant transactions that changed no data.
 
 use super::screen::{self, Colour};
 use super::site::Site;
 use super::{Health, remote};
 use crate::error::Result;
-use crate::mysql::repair::{Conflict, Place, Refusal, Replica};
+use crate::mysql::repair::{Conflict, Errant, Place, Refusal, Replica};
 
 /// Whoever has more wrong rows than this has more than wrong rows.
 const MOST: usize = 10;
@@ -20,8 +20,11 @@ pub(super) fn run(site: &Site, node: &str, yes: bool) -> Result<Health> {
         return remote::interactive(node, &arguments);
     }
     let replica = Replica::open(&site.resource, node)?;
+    if let Some(errant) = replica.harmless_errant()? {
+        return remove_errant(&replica, node, &errant, yes);
+    }
     let mut replaced = Vec::new();
-    match mend(&replica, node, yes, &mut replaced) {
+    match mend(&replica, site, yes, &mut replaced) {
         Err(error) if !replaced.is_empty() => {
             screen::say_wrapped("", &format!("{error}. To go on:"));
             screen::say(&format!("    baton repair {node}"));
@@ -31,18 +34,77 @@ pub(super) fn run(site: &Site, node: &str, yes: bool) -> Result<Health> {
     }
 }
 
+fn remove_errant(replica: &Replica, node: &str, errant: &Errant, yes: bool) -> Result<Health> {
+    screen::say(&format!(
+        "{node} has errant transactions that changed no row ({}):",
+        errant.count
+    ));
+    for statement in errant.statements.iter().take(MOST) {
+        screen::say(&format!("    {}", statement.replace(char::is_control, " ")));
+    }
+    warn_of_memory_tables(replica, &errant.statements.join(" "))?;
+    screen::say_wrapped(
+        "",
+        &format!("To remove their GTIDs, {node} starts a new binary log. The old files are kept."),
+    );
+    if !screen::confirm("Remove them?", yes)? {
+        return Ok(Health::Degraded);
+    }
+    let Some(kept) = replica.remove_errant(errant)? else {
+        return Ok(changed_meanwhile(node));
+    };
+    screen::say(&format!(
+        "Delete the old binary log when you no longer need it:\n    {kept}"
+    ));
+    replica.await_applier()?;
+    if let Some(error) = replica.applier_error()? {
+        screen::say_wrapped(
+            "",
+            &format!("The errant transactions are removed, but the applier reports: {error}"),
+        );
+        screen::say(&format!("    baton repair {node}"));
+        return Ok(Health::Critical);
+    }
+    screen::say_painted(Colour::Green, &format!("{node} has no errant transactions now."));
+    Ok(Health::Fine)
+}
+
+fn warn_of_memory_tables(replica: &Replica, text: &str) -> Result<()> {
+    for table in replica.memory_tables_in(text)? {
+        screen::say_wrapped(
+            "",
+            &format!(
+                "The cause is the MEMORY table {table}: every restart or rebuild empties it on this node only, and breaks \
+             replication again. Convert it on the primary, then rebuild this node:"
+            ),
+        );
+        screen::say(&format!("    ALTER TABLE {table} ENGINE=InnoDB"));
+    }
+    Ok(())
+}
+
+fn changed_meanwhile(node: &str) -> Health {
+    screen::say_wrapped(
+        "",
+        &format!("{node} was repaired, promoted or changed in the meantime, so this step was not carried out."),
+    );
+    screen::say("    baton status");
+    Health::Degraded
+}
+
 /// Replaces one row after the other until the replica works. `replaced`: each with the place where the binary log has it.
-fn mend(replica: &Replica, node: &str, yes: bool, replaced: &mut Vec<(Conflict, Place)>) -> Result<Health> {
+fn mend(replica: &Replica, site: &Site, yes: bool, replaced: &mut Vec<(Conflict, Place)>) -> Result<Health> {
+    let node = &site.own_name;
     let mut agreed = yes;
     loop {
         let conflict = match replica.look()? {
-            Ok(None) => return compare(replica, node, replaced),
+            Ok(None) => return compare(replica, site, replaced),
             Ok(Some(conflict)) => conflict,
-            Err(refusal) => return Ok(refuse(node, &refusal, replaced.len())),
+            Err(refusal) => return refuse(replica, site, &refusal, replaced.len()),
         };
         if replaced.len() == MOST {
             let why = format!("{conflict} is in the way, too, after {MOST} others");
-            return Ok(refuse(node, &Refusal::Rebuild(why), MOST));
+            return refuse(replica, site, &Refusal::Rebuild(why), MOST);
         }
         // After an interruption it is gone already.
         if conflict.is_there() {
@@ -52,22 +114,29 @@ fn mend(replica: &Replica, node: &str, yes: bool, replaced: &mut Vec<(Conflict, 
                 return Ok(Health::Degraded);
             }
         }
-        let place = replica.remove(&conflict)?;
+        let Some(place) = replica.remove(&conflict)? else {
+            return Ok(changed_meanwhile(node));
+        };
         screen::say_wrapped(
             "",
             &format!("Replaced {conflict}. {node} executes what came meanwhile."),
         );
         replaced.push((conflict, place));
-        replica.go_on()?;
+        replica.await_applier()?;
+        // With its backlog applied, the node may be promoted at any moment.
+        if replica.applier_error()?.is_none() {
+            return compare(replica, site, replaced);
+        }
     }
 }
 
 /// Proves that each row is the primary's now.
-fn compare(replica: &Replica, node: &str, replaced: &[(Conflict, Place)]) -> Result<Health> {
+fn compare(replica: &Replica, site: &Site, replaced: &[(Conflict, Place)]) -> Result<Health> {
+    let node = &site.own_name;
     for (conflict, place) in replaced {
         if !replica.is_equal(conflict, place)? {
             let why = format!("{conflict} is not what the primary wrote");
-            return Ok(refuse(node, &Refusal::Rebuild(why), replaced.len()));
+            return refuse(replica, site, &Refusal::Rebuild(why), replaced.len());
         }
     }
     let text = match replaced.len() {
@@ -100,21 +169,21 @@ fn agrees(replica: &Replica, node: &str) -> Result<bool> {
     screen::confirm("Replace it?", false)
 }
 
-fn refuse(node: &str, refusal: &Refusal, replaced: usize) -> Health {
-    let (why, next) = match refusal {
-        Refusal::Rebuild(why) => (why, Some(format!("baton rebuild {node}"))),
-        Refusal::First(why) => (why, None),
-    };
+fn refuse(replica: &Replica, site: &Site, refusal: &Refusal, replaced: usize) -> Result<Health> {
+    let node = &site.own_name;
+    let (Refusal::Rebuild(why) | Refusal::First(why)) = refusal;
     screen::say_wrapped(&format!("{node}: "), why);
-    if let Some(next) = next {
-        screen::say("Its data have to be made anew from another node:");
-        screen::say(&format!("    {next}"));
+    warn_of_memory_tables(replica, why)?;
+    if site.cluster.is_ok() && site.primary().is_none() {
+        screen::say("There is no primary. Start the last one, or if it is lost for good:\n    baton accept-loss");
+    } else if let Refusal::Rebuild(_) = refusal {
+        screen::say(&format!("It needs a new copy of the data:\n    baton rebuild {node}"));
     }
     if replaced == 0 {
         screen::say("Nothing was changed.");
-        return Health::Degraded;
+        return Ok(Health::Degraded);
     }
-    Health::Critical
+    Ok(Health::Critical)
 }
 
 fn short(text: &str) -> String {

@@ -166,7 +166,29 @@ fn server(site: &Site, status: &Status, overview: &Overview, name: &str) -> Opti
         return Some(Trouble::on(name, format!("the server does not run: {why}"), Some(next)));
     };
     let unmanaged = unmanaged(instance, name).filter(|_| !status.maintenance && !node.maintenance);
-    unmanaged.or_else(|| member(overview.member(name)?))
+    if unmanaged.is_some() {
+        return unmanaged;
+    }
+    let mut trouble = member(overview.member(name)?)?;
+    if site.primary().is_none() {
+        trouble.next = toward_a_primary(overview, name).or(trouble.next);
+    }
+    Some(trouble)
+}
+
+/// The command for a cluster without a primary, where it differs: a rebuild has no source then.
+fn toward_a_primary(overview: &Overview, node: &str) -> Option<String> {
+    if overview.has_diverged(node) {
+        return Some(format!("baton pause {node}"));
+    }
+    let cure = overview.member(node)?.condition.as_ref()?.cure;
+    let waits = overview.waiting_for_consent().iter().any(|(name, _)| *name == node);
+    match cure {
+        Some(Cure::Repair | Cure::AcceptLoss) => None,
+        _ if waits => Some(cure_command(Cure::AcceptLoss, node)),
+        Some(Cure::Rebuild) => Some("baton explain".to_owned()),
+        Some(Cure::Restart) | None => None,
+    }
 }
 
 /// Whether a start that failed for this reason fails again. A crash may pass by itself.

@@ -11,7 +11,6 @@ use crate::relay::{Relay, ways};
 use crate::support::family::family;
 use crate::support::server::{SOON, Server};
 use crate::support::{Call, Ended, eventually, scratch, unique, write};
-use crate::transition::Transition;
 
 pub(crate) const N1: usize = 0;
 pub(crate) const N2: usize = 1;
@@ -39,6 +38,10 @@ impl Lab {
 
     /// These servers, once they are what the test needs.
     pub(crate) fn of(prepare: fn(Server) -> Server) -> Lab {
+        Lab::starting(&[N1, N2, N3], prepare)
+    }
+
+    pub(crate) fn starting(nodes: &[usize], prepare: fn(Server) -> Server) -> Lab {
         let (port, relays) = ways(&ADDRESSES);
         let instance = unique("db");
         let node = |index: usize| {
@@ -66,7 +69,7 @@ impl Lab {
         let cluster = lab.directory.path().join("cluster");
         std::fs::create_dir_all(&cluster).unwrap();
         write(cluster.join("resource"), &instance, 0o644);
-        lab.transition().start(&[N1, N2, N3]).carry_out();
+        lab.transition().start(nodes).carry_out();
         lab
     }
 
@@ -105,11 +108,6 @@ impl Lab {
         write(self.directory.path().join("cluster/active"), &names.join(" "), 0o644);
         let promoted = self.primary.get().map_or("", |node| NAMES[node]);
         write(self.directory.path().join("cluster/promoted"), promoted, 0o644);
-    }
-
-    /// What Pacemaker does next.
-    pub(crate) fn transition(&self) -> Transition<'_> {
-        Transition::new(self)
     }
 
     pub(crate) fn server(&self, node: usize) -> &Server {

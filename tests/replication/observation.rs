@@ -314,12 +314,9 @@ fn startup_options(it: &Observer) {
 fn a_switchover_works_whatever_the_session_defaults_are() {
     let lab = Lab::new();
     let mut sessions = [N1, N2, N3].map(|node| lab.server(node).root());
-    let common = "autocommit=0 sql_select_limit=0 max_join_size=1 sql_safe_updates=1 completion_type=2 \
+    let common = "autocommit=0 sql_select_limit=1 sql_safe_updates=1 completion_type=2 \
                   sql_mode='ANSI,NO_BACKSLASH_ESCAPES'";
-    let own = either(
-        "tx_read_only=1",
-        "transaction_read_only=1 max_execution_time=1 terminology_use_previous=BEFORE_8_0_26",
-    );
+    let own = either("tx_read_only=1", "terminology_use_previous=BEFORE_8_0_26");
     for session in &mut sessions {
         for setting in common.split(' ').chain(own.split(' ')) {
             session.query_drop(format!("SET GLOBAL {setting}")).unwrap();

@@ -59,7 +59,7 @@ fn a_skipped_transaction_leaves_the_row_wrong_and_nothing_says_so(lab: &Lab) {
     lab.start_applier(N3);
     if family().skips {
         executes(lab, N3);
-        lab.monitor(N3).expect(0);
+        assert_eq!(lab.status(N3, "Last_SQL_Errno"), "0");
     } else {
         lab.await_status(N3, "Last_SQL_Errno", "1062");
     }

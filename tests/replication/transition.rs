@@ -13,6 +13,13 @@ pub(crate) struct Transition<'a> {
     demote: Vec<usize>,
 }
 
+impl Lab {
+    /// What Pacemaker does next.
+    pub(crate) fn transition(&self) -> Transition<'_> {
+        Transition::new(self)
+    }
+}
+
 impl<'a> Transition<'a> {
     pub(crate) fn new(lab: &'a Lab) -> Transition<'a> {
         let active = lab.active.get();

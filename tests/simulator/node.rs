@@ -190,6 +190,11 @@ impl LocalServer for FakeNode {
         self.connect()?.stop_receiver()
     }
 
+    /// The worst case: nothing can be applied. replication/dead_ends.rs tests the rest.
+    fn salvage(&self, _database: &mut dyn Database) -> Result<()> {
+        Ok(())
+    }
+
     fn follow(&self, _: &mut dyn Database, to: &str, resume: Option<&Position>, acknowledge: bool) -> Result<()> {
         let source = node_named(to).unwrap();
         self.effect(

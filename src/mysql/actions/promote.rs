@@ -74,7 +74,7 @@ enum Ruling {
 /// Looks, decides and acts until this server has everything that any survivor has, or cannot get it.
 fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candidacy) -> Result<Ruling> {
     let deadline = resource.context.deadline.keeping(RESERVE);
-    let record = resource.store.record()?;
+    let mut record = resource.store.record()?;
     let mut unlocked: Option<Deadline> = None;
     loop {
         let server = database.observe()?;
@@ -84,6 +84,11 @@ fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candi
             Promotion::Refuse(reason) => return Ok(Ruling::Refused(reason)),
             Promotion::Open(proof) => return Ok(Ruling::Allowed(proof)),
             Promotion::Wait { pending } => (pending, APPLIER),
+            Promotion::Salvage => {
+                salvage(resource, database, server).during("applying the relay log")?;
+                record = resource.store.record()?;
+                continue;
+            }
             Promotion::StartApplier => {
                 database.start_applier()?;
                 (server.gtids.pending(), APPLIER)
@@ -133,6 +138,17 @@ fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candi
         // A transaction that takes long need not be checked so often.
         resource.store.pause(pause.max(standstill / 20))?;
     }
+}
+
+/// Applies what it can of the relay log, and gives up the rest.
+fn salvage(resource: &Resource<'_>, database: &mut dyn Database, server: Server) -> Result<()> {
+    // Readers may hold locks.
+    let ended = database.end_sessions(&[]);
+    database.allow_readers().and(ended)?;
+    let server = source::stop_replication(resource, database, server)?;
+    resource.server.salvage(database)?;
+    source::stop_replication(resource, database, server)?;
+    database.forget_source()
 }
 
 /// What does not end by waiting. An applier that works is waited for, however long one transaction takes.

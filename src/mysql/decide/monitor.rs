@@ -70,6 +70,8 @@ pub(crate) enum Prospect {
     #[default]
     Unknown,
     Promotable,
+    /// Promotable, with the operator's consent to a loss.
+    LossAccepted,
     Refused(Reason),
 }
 
@@ -174,7 +176,7 @@ fn primary_weakness(server: &Server, policy: Policy) -> Option<Reason> {
 
 /// A replica, or a server that waits for a primary or for its promotion.
 fn read_only(server: &Server, view: View<'_>) -> Verdict {
-    if view.record.quarantined && view.prospect == Prospect::Promotable {
+    if view.record.quarantined && view.prospect == Prospect::LossAccepted {
         // The operator accepted that. Any other node is better.
         return Verdict::replica(Some(Reason::Quarantined), Score::Set(score::LAST_RESORT));
     }
@@ -187,6 +189,10 @@ fn read_only(server: &Server, view: View<'_>) -> Verdict {
         (Prospect::Refused(reason), Score::Set(_)) => Verdict {
             readable: verdict.readable,
             ..Verdict::replica(Some(reason), Score::Keep)
+        },
+        (Prospect::LossAccepted, Score::Withdraw) if server.full_disk().is_none() => Verdict {
+            score: Score::Set(score::LAST_RESORT),
+            ..verdict
         },
         _ => verdict,
     }
@@ -241,7 +247,7 @@ fn replica(server: &Server, link: &Link, view: &View<'_>) -> Verdict {
 
 /// Whether a replica with a stopped thread is a candidate. One that receives nothing lacks the more the longer that lasts: only where
 /// its promotion would be refused for that. With both threads stopped, it has to be asked for first.
-fn may_take_over(link: &Link, reason: &Reason, prospect: &Prospect, policy: Policy) -> bool {
+pub(crate) fn may_take_over(link: &Link, reason: &Reason, prospect: &Prospect, policy: Policy) -> bool {
     let receives = link.receiver != Thread::Stopped;
     let was_asked = *prospect != Prospect::Unknown;
     match reason {
@@ -275,7 +281,9 @@ fn unattached(server: &Server, view: &View<'_>) -> Verdict {
         // There is a primary, or nobody knows: this node must follow it first.
         (Some(_), Prospect::Unknown) => Score::Keep,
         (Some(epoch), _) if epoch.node == view.own_name => Score::Set(score::LAST_PRIMARY),
-        (Some(_), Prospect::Promotable | Prospect::Refused(_)) => Score::Set(score::RESTARTED_COMPLETE),
+        (Some(_), Prospect::Promotable | Prospect::LossAccepted | Prospect::Refused(_)) => {
+            Score::Set(score::RESTARTED_COMPLETE)
+        }
     };
     Verdict::replica(None, score)
 }

@@ -22,6 +22,8 @@ pub(crate) enum Promotion {
     },
     /// Received transactions are not executed because the applier is stopped. Starting it is safe while the receiver runs.
     StartApplier,
+    /// The applier cannot finish the relay log by itself, and the operator has accepted a loss.
+    Salvage,
     /// The survivor that this node replicates from has more. `refused`: it did not send that when it was asked.
     Await {
         from: String,
@@ -59,10 +61,13 @@ pub(crate) fn next_step(
     if let Some(reason) = forbidden(server, record, candidacy) {
         return Promotion::Refuse(reason);
     }
+    if candidacy.loss_accepted && needs_salvage(server, record) {
+        return Promotion::Salvage;
+    }
     if let Some(step) = execute_received(server) {
         return step;
     }
-    let unproven = unproven(record, candidacy);
+    let mut unproven = unproven(record, candidacy);
     if let Some(reason) = unproven.clone().filter(|_| candidacy.must_be_proven()) {
         return Promotion::Refuse(reason);
     }
@@ -75,7 +80,11 @@ pub(crate) fn next_step(
         .as_ref()
         .filter(|backlog| !server.gtids.covers(backlog))
     {
-        return Promotion::Refuse(Reason::BacklogDeleted(backlog.clone()));
+        let reason = Reason::BacklogDeleted(backlog.clone());
+        if !candidacy.loss_accepted {
+            return Promotion::Refuse(reason);
+        }
+        unproven.get_or_insert(reason);
     }
     let Some((epoch, older)) = epoch.and_then(|epoch| Some((epoch, older_than(epoch, server)?))) else {
         return Promotion::Open(proof(candidacy, unproven));
@@ -210,6 +219,12 @@ fn catch_up(
         (Promotion::Fetch { .. }, Some((node, _))) => Some(Promotion::Refuse(Reason::CannotFetchOwn((*node).clone()))),
         _ => Some(step),
     }
+}
+
+fn needs_salvage(server: &Server, record: &Record) -> bool {
+    // After a restart or a reset, the GTIDs do not say what is left in the relay log.
+    let is_unknown = record.gtids_reset || !server.is_attached() && !server.keeps_relay_log;
+    server.link.is_some() && (is_unknown || matches!(execute_received(server), Some(Promotion::Refuse(_))))
 }
 
 /// What must happen before everything received is executed; none: it is.

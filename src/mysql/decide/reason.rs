@@ -90,8 +90,8 @@ pub(crate) enum Reason {
     #[error("this node cannot follow primary {primary}: {how}")]
     CannotFollow { primary: String, how: String },
     #[error(
-        "somebody wrote on this replica: primary {primary} does not have transactions up to {extra}; compare the data, then \
-         rebuild this node from the primary"
+        "somebody wrote on this replica: primary {primary} does not have transactions up to {extra}; baton repair removes \
+         errant transactions that changed no row; otherwise compare the data, then rebuild this node from the primary"
     )]
     WrittenOnReplica { primary: String, extra: Position },
 
@@ -164,7 +164,7 @@ pub(crate) enum Reason {
     },
     #[error(
         "this node and {node} diverged: {node} has up to {theirs}, this node has up to {ours}; decide which is right \
-         and rebuild the other"
+         and rebuild the other, after stopping it with baton pause"
     )]
     Diverged {
         node: String,
@@ -205,7 +205,7 @@ pub(crate) enum Reason {
     },
     #[error(
         "received transactions up to {0} are not executed, and replication is stopped: starting it now would delete them from \
-         the relay log"
+         the relay log; start the last primary, or run baton accept-loss, which applies them"
     )]
     StoppedWithBacklog(Position),
     #[error("received transactions up to {0} were deleted before they were executed: somebody restarted replication")]
@@ -250,11 +250,18 @@ impl Reason {
             | Reason::PrimaryIncomplete { .. }
             | Reason::OlderThanEpoch { .. }
             | Reason::EpochForgotten { .. }
+            | Reason::EpochReverted { .. }
+            | Reason::StoppedWithBacklog(_)
             | Reason::NoReport { .. } => Some(Cure::AcceptLoss),
             Reason::AndCannotFollow { reason, .. } => reason.cure(),
             Reason::Unasked { also, .. } => also.as_ref()?.cure(),
             _ => self.quarantines().then_some(Cure::Rebuild),
         }
+    }
+
+    /// Whether `baton accept-loss` overrides this refusal of a promotion, even where a better command exists.
+    pub(crate) fn yields_to_accepted_loss(&self) -> bool {
+        self.cure() == Some(Cure::AcceptLoss) || matches!(self, Reason::ApplierFailed(_) | Reason::Skipped(_))
     }
 
     /// Whether this node serves nobody and is not promoted, until its data are made anew.

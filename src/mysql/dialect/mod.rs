@@ -8,6 +8,7 @@ pub(crate) mod logs;
 pub(crate) mod mariadb;
 pub(crate) mod mysql;
 pub(crate) mod probe;
+pub(crate) mod rescue;
 mod settings;
 mod source;
 mod status;
@@ -107,12 +108,15 @@ impl Product {
 /// # Errors
 /// [`Error::NotInstalled`] when it is a server that baton does not support.
 pub(crate) fn database(mut connection: Connection) -> Result<Box<dyn Database + Send>> {
-    let version = connection.row("SELECT VERSION() AS version")?;
-    let product = Product::identify(version.text(&["version"])?)?;
+    let product = product(&mut connection)?;
     Ok(match product.family {
         Family::MariaDb => Box::new(MariaDb::new(connection, product.version)),
         Family::MySql => Box::new(MySql::new(connection)),
     })
+}
+
+pub(crate) fn product(connection: &mut Connection) -> Result<Product> {
+    Product::identify(connection.row("SELECT VERSION() AS version")?.text(&["version"])?)
 }
 
 /// Whether there is a schema of an application.

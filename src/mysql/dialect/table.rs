@@ -35,8 +35,19 @@ pub(crate) struct Found {
 }
 
 /// A name as an SQL identifier.
-fn identifier(name: &str) -> String {
+pub(crate) fn identifier(name: &str) -> String {
     format!("`{}`", name.replace('`', "``"))
+}
+
+/// Schema and name of every MEMORY table that this user can see.
+pub(crate) fn in_memory(connection: &mut Connection) -> Result<Vec<(String, String)>> {
+    let rows = connection.rows(
+        "SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name FROM information_schema.TABLES \
+         WHERE ENGINE = 'MEMORY' AND TABLE_SCHEMA <> 'information_schema' ORDER BY 1, 2",
+    )?;
+    rows.iter()
+        .map(|row| Ok((row.text(&["db"])?.to_owned(), row.text(&["name"])?.to_owned())))
+        .collect()
 }
 
 impl Table {

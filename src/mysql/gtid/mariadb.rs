@@ -67,6 +67,13 @@ impl GtidList {
             .sum()
     }
 
+    /// The form for `SET gtid_binlog_state`, which takes the last GTID of each domain for the newest.
+    pub(crate) fn in_log_order(&self) -> String {
+        let mut gtids: Vec<Gtid> = self.iter().collect();
+        gtids.sort_by_key(|gtid| gtid.sequence);
+        gtids.iter().map(Gtid::to_string).collect::<Vec<_>>().join(",")
+    }
+
     /// The last sequence number that `server` wrote in `domain`.
     fn sequence(&self, domain: u32, server: u32) -> Option<u64> {
         self.0.get(&(domain, server)).copied()

@@ -5,8 +5,10 @@ use std::time::Duration;
 use super::{Host, store};
 use crate::error::Result;
 use crate::mysql::decide::start::Recovery;
+use crate::mysql::dialect::rescue::Rescue;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{Database, LocalServer, Source};
+use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{
     binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, stop_replication,
 };
@@ -98,6 +100,21 @@ impl LocalServer for Host<'_> {
 
     fn stop_receiver(&self) -> Result<()> {
         self.stop(self.connect()?.as_mut(), |database| database.stop_receiver())
+    }
+
+    fn salvage(&self, database: &mut dyn Database) -> Result<()> {
+        let deadline = self.context.deadline.keeping(KILL_RESERVE);
+        let rescue = Rescue::new(connect::local_connection(self.config, deadline.remaining())?)?;
+        let mut salvage = Salvage {
+            database,
+            rescue,
+            deadline,
+        };
+        if let Some(error) = salvage.apply()? {
+            self.note_skipped(&format!("the applier was forced past error {}", error.code))?;
+            salvage.force()?;
+        }
+        Ok(())
     }
 
     fn follow(

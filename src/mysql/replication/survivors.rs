@@ -56,6 +56,7 @@ pub(crate) fn prospect(resource: &Resource<'_>, server: &Server, epoch: Option<&
     let source = resource.source_of(server);
     Ok(match next_step(server, &record, source.as_deref(), &candidacy) {
         Promotion::Refuse(reason) => Prospect::Refused(reason),
+        _ if candidacy.loss_accepted => Prospect::LossAccepted,
         _ => Prospect::Promotable,
     })
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::datadir;
 use crate::error::{Error, Result};
 use crate::mysql::state::{LogEnd, LogFile};
+use crate::sys::clock;
 
 /// The files `base.000001` and so on, oldest first.
 pub(crate) fn list(base: &Path) -> Result<Vec<PathBuf>> {
@@ -28,6 +29,16 @@ pub(crate) fn end(base: &Path) -> Result<Option<LogEnd>> {
 /// The file that now has the path of `noted`.
 pub(crate) fn current(noted: &LogFile) -> Result<Option<LogFile>> {
     Ok(end_of(&noted.path)?.map(|end| end.file))
+}
+
+/// Gives every file a second name, a hard link that the server does not delete. Returns the pattern of these names.
+pub(crate) fn keep(base: &Path) -> Result<String> {
+    let suffix = format!("kept-{}", clock::unix_millis());
+    for path in list(base)? {
+        let kept = format!("{}.{suffix}", path.display());
+        std::fs::hard_link(&path, &kept).map_err(|error| Error::file("cannot create", Path::new(&kept), error))?;
+    }
+    Ok(format!("{}.*.{suffix}", base.display()))
 }
 
 fn end_of(path: &Path) -> Result<Option<LogEnd>> {

@@ -14,5 +14,6 @@ pub(super) mod outdated;
 pub(super) mod owner;
 mod plugins;
 pub(super) mod read_only;
+pub(super) mod salvage;
 pub(super) mod stop_replication;
 pub(crate) mod tables;

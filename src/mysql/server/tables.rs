@@ -1,6 +1,15 @@
 //! Tables that a crash may damage, found by their files: an account that may not read them could not list them.
 
 use std::path::Path;
+use std::time::Duration;
+
+use super::connect;
+use crate::error::Result;
+use crate::mysql::config::Config;
+use crate::mysql::dialect::table::{self, identifier};
+
+/// MariaDB opens the definition of every table to list their engines.
+const LISTING: Duration = Duration::from_secs(60);
 
 /// The files of storage engines that do not recover what was written last, or do not roll it back.
 const ENGINES: [(&str, &str); 4] = [("MYI", "MyISAM"), ("MAI", "Aria"), ("ARZ", "ARCHIVE"), ("CSV", "CSV")];
@@ -18,6 +27,25 @@ impl std::fmt::Display for Table {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "{}.{} ({})", self.schema, self.name, self.engine)
     }
+}
+
+impl Table {
+    pub(crate) fn quoted(&self) -> String {
+        format!("{}.{}", identifier(&self.schema), identifier(&self.name))
+    }
+}
+
+/// MEMORY tables, which every restart empties. They have no data files, so the server is asked.
+pub(crate) fn in_memory(config: &Config) -> Result<Vec<Table>> {
+    let names = table::in_memory(&mut connect::local_connection(config, LISTING)?)?;
+    Ok(names
+        .into_iter()
+        .map(|(schema, name)| Table {
+            schema,
+            name,
+            engine: "MEMORY",
+        })
+        .collect())
 }
 
 /// All of them, in order. What cannot be read is left out.

@@ -97,11 +97,7 @@ fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
         "not crash-safe, so after a crash their rows may differ from node to node: {}{more}. On {place}, the primary:",
         names.join(", ")
     );
-    let quoted = |name: &str| format!("`{}`", name.replace('`', "``"));
-    let convert = |table: &Table| {
-        let (schema, name) = (quoted(&table.schema), quoted(&table.name));
-        format!("ALTER TABLE {schema}.{name} ENGINE=InnoDB")
-    };
+    let convert = |table: &Table| format!("ALTER TABLE {} ENGINE=InnoDB", table.quoted());
     let statements: Vec<String> = named().map(convert).collect();
     let next = typed(&[client.to_owned(), "--execute".to_owned(), statements.join("; ")]);
     Some(Finding::degraded(text).on(place).next(next))

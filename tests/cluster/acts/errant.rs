@@ -64,7 +64,7 @@ pub(super) const ACTS: &[Act] = &[
             Sql(Replica, both("FLUSH TABLES")),
             Expect(Prints(Primary, "baton explain {replica}", &[SAID_OF_FLUSHED])),
             CleanUp,
-            Baton(Replica, "rebuild {replica} --yes"),
+            Baton(Replica, "repair {replica} --yes"),
         ],
     },
 ];

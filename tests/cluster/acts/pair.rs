@@ -4,10 +4,12 @@
 use super::{
     Act, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, QUICK_FENCING, SLOW_FENCING,
 };
-use crate::family::{ACKNOWLEDGING, ERRANT_TRANSACTION, RESTART_IN_ORDER, Words, both};
-use crate::lab::Fault::{PowerOff, PowerOn};
-use crate::script::Expect::{APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, PrimaryOn, Prints, Says};
-use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Hit, Measure, Pause, Resume, Shell, Sql, Write};
+use crate::family::{ACKNOWLEDGING, ERRANT_TRANSACTION, Family, RESTART_IN_ORDER, Words, both};
+use crate::lab::Fault::{Kill, PowerOff, PowerOn};
+use crate::script::Expect::{
+    APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, PrimaryOn, Prints, Says, Whole,
+};
+use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Hit, In, Measure, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
 
 /// The nodes do not reach each other; clients reach both. All of it is on the replica's node, and ends when that is fenced.
@@ -17,6 +19,11 @@ const SPLIT: Words = both(
      ip neigh replace $other lladdr 02:00:00:00:00:01 dev eth0 nud permanent && \
      nft \"table inet split { chain in { type filter hook input priority 0; ip saddr $other drop; }; }\"",
 );
+
+const RESET_BINLOG: Words = Words {
+    mariadb: "RESET MASTER",
+    mysql: "RESET BINARY LOGS AND GTIDS",
+};
 
 const SOME_MEGABYTES: Words = both(
     "CREATE TABLE app.missed AS SELECT REPEAT('x', 100000) AS wide FROM information_schema.COLUMNS LIMIT 200; \
@@ -105,6 +112,51 @@ pub(super) const ACTS: &[Act] = &[
             Hit(Primary, PowerOn),
             super::applier::FORGET_CLASH,
         ],
+    },
+    Act {
+        name: "pair-binlog-reset",
+        story: "RESET MASTER on the primary: status asks for a rebuild, and the next failover loses nothing",
+        bound: 6,
+        script: &[
+            Pause,
+            Sql(Primary, RESET_BINLOG),
+            Resume,
+            Expect(Prints(
+                Replica,
+                "baton status",
+                &[both("A failover now is impossible"), both("baton rebuild {replica}")],
+            )),
+            Baton(Replica, "rebuild {replica} --yes"),
+            Expect(Whole),
+            Measure,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+        ],
+    },
+    Act {
+        name: "pair-errant-analyze",
+        story: "ANALYZE TABLE stops MariaDB's applier, and the primary is lost: the command that status prints yields a new one",
+        bound: 12,
+        script: &[In(
+            Family::MariaDb,
+            &[
+                FENCED_NODES_STAY_OFF,
+                Sql(Replica, both("ANALYZE TABLE app.writes")),
+                Expect(Says(Replica, both("error 1950"))),
+                Hit(Primary, PowerOff),
+                Expect(Prints(
+                    Replica,
+                    "baton status",
+                    &[both("No node is primary"), both("baton repair {replica}")],
+                )),
+                Measure,
+                Baton(Replica, "repair {replica} --yes"),
+                Expect(PrimaryOn(Replica)),
+                CleanUp,
+                FENCED_NODES_REBOOT,
+                Hit(Primary, PowerOn),
+            ],
+        )],
     },
     Act {
         name: "pair-split",

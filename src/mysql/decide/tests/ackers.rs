@@ -38,6 +38,8 @@ fn next(epoch: &Epoch, requests: &[(&str, Request)], gone: &[&str], semi_sync: &
             acker: Acker::default(),
             request: *request,
             quarantined: false,
+            generation: None,
+            skipped: None,
         };
         ((*node).to_owned(), status)
     };

@@ -86,7 +86,7 @@ fn a_quarantined_node_whose_loss_was_accepted_is_the_last_to_be_promoted() {
     };
     let verdict = report(View {
         not_following: Some(Reason::Quarantined),
-        prospect: Prospect::Promotable,
+        prospect: Prospect::LossAccepted,
         ..view(&seen(server()), &held)
     });
     assert_eq!(verdict.score, Score::Set(score::LAST_RESORT));

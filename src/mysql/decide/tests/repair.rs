@@ -84,10 +84,33 @@ fn what_passes_by_itself_needs_no_new_copy() {
 }
 
 #[test]
-fn without_a_primary_nothing_is_replaced() {
-    for receiver in [Thread::Stopped, Thread::Connecting] {
-        let mut server = stopped(1062, MARIADB);
-        server.link.as_mut().unwrap().receiver = receiver;
-        assert!(matches!(examined(&server), Err(Refusal::First(_))));
+fn a_row_is_replaced_only_while_the_receiver_protects_the_relay_log() {
+    let mut server = stopped(1062, MARIADB);
+    server.link.as_mut().unwrap().receiver = Thread::Connecting;
+    assert!(matches!(examined(&server), Ok(Some(_))));
+    server.link.as_mut().unwrap().receiver = Thread::Stopped;
+    assert!(matches!(examined(&server), Err(Refusal::First(_))));
+}
+
+#[test]
+fn only_statements_that_cannot_change_data_are_harmless() {
+    for (statement, expected) in [
+        ("analyze\ntable t", true),
+        ("FLUSH PRIVILEGES", true),
+        ("TRUNCATE TABLE `app`.`cache`", true),
+        ("TRUNCATE TABLE `app`.`t`", false),
+        ("ANALYZE DELETE FROM t", false),
+        ("REPAIR TABLE t", false),
+        ("CREATE USER flush", false),
+    ] {
+        let transaction = crate::mysql::state::Transaction {
+            statements: vec![statement.to_owned()],
+            ..Default::default()
+        };
+        assert_eq!(
+            is_harmless(&transaction, &["`app`.`cache`".to_owned()]),
+            expected,
+            "{statement}"
+        );
     }
 }

@@ -8,6 +8,8 @@
 //! the primary's server nor an account that may read data there: whoever controls a replica would control those, too. Afterwards this
 //! server's own binary log has what the applier wrote, in the same words, so that both can be compared whatever the types are.
 
+mod errant;
+
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -18,10 +20,11 @@ pub(crate) use super::decide::repair::Refusal;
 use super::decide::repair::{Duplicate, examine};
 pub(crate) use super::dialect::logs::Place;
 use super::dialect::table::{Column, Table};
-use super::dialect::{Family, Product};
+use super::dialect::{self, Family};
+use super::host::locks::Guarded;
 use super::host::{Host, directory};
 use super::node::Store;
-use super::server::{connect, logged, observe};
+use super::server::{connect, logged, observe, tables};
 use super::state::{Server, Thread};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
@@ -29,6 +32,7 @@ use crate::ocf::env::Context;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
+pub(crate) use errant::Errant;
 
 /// How long a server may take for an answer.
 const ASK: Duration = Duration::from_secs(5);
@@ -43,7 +47,10 @@ pub(crate) struct Replica {
 }
 
 /// A row that is in the way of one of the primary.
+#[derive(PartialEq)]
 pub(crate) struct Conflict {
+    /// Where the applier stopped.
+    place: Place,
     table: Table,
     duplicate: Duplicate,
     /// The values of its primary key.
@@ -56,6 +63,7 @@ pub(crate) struct Conflict {
 }
 
 /// One column of both rows.
+#[derive(PartialEq)]
 pub(crate) struct Difference {
     pub(crate) name: String,
     pub(crate) here: Option<String>,
@@ -86,14 +94,26 @@ impl Replica {
         Ok(Replica { context, config })
     }
 
+    fn host(&self) -> Result<Host<'_>> {
+        Host::open(&self.context, &self.config, None)
+    }
+
+    /// The MEMORY tables that `text`, an error or a statement, names; quoted for SQL.
+    pub(crate) fn memory_tables_in(&self, text: &str) -> Result<Vec<String>> {
+        let mut found = tables::in_memory(&self.config)?;
+        found.retain(|table| {
+            text.contains(&table.quoted()) || text.contains(&format!(" {}.{};", table.schema, table.name))
+        });
+        Ok(found.iter().map(tables::Table::quoted).collect())
+    }
+
     fn observe(&self) -> Result<Server> {
         connect::local(&self.config, ASK)?.observe()
     }
 
     fn connect(&self) -> Result<(Connection, Family)> {
         let mut connection = connect::local_connection(&self.config, ASK)?;
-        let version = connection.row("SELECT VERSION() AS version")?;
-        let product = Product::identify(version.text(&["version"])?)?;
+        let product = dialect::product(&mut connection)?;
         Ok((connection, product.family))
     }
 
@@ -102,7 +122,7 @@ impl Replica {
     /// # Errors
     /// When the server or its tools do not answer. The inner error: why no row is to be replaced.
     pub(crate) fn look(&self) -> Result<std::result::Result<Option<Conflict>, Refusal>> {
-        let record = Host::open(&self.context, &self.config, None)?.record()?;
+        let record = self.host()?.record()?;
         let duplicate = match examine(&self.observe()?, &record) {
             Ok(Some(duplicate)) => duplicate,
             Ok(None) => return Ok(Ok(None)),
@@ -132,6 +152,7 @@ impl Replica {
         Ok(Ok(Some(Conflict {
             columns: table.columns.iter().enumerate().map(column).collect(),
             insert: found.as_ref().map(|found| found.insert.clone()),
+            place,
             table,
             duplicate,
             key,
@@ -139,22 +160,49 @@ impl Replica {
         })))
     }
 
+    pub(crate) fn applier_error(&self) -> Result<Option<String>> {
+        Ok(self
+            .observe()?
+            .link
+            .and_then(|link| link.applier_error)
+            .map(|error| error.text))
+    }
+
     /// Where the rows are kept that were replaced.
     pub(crate) fn archive(&self) -> PathBuf {
         directory(&self.context.instance).join("replaced-rows.sql")
     }
 
-    /// Makes room for the primary's row. Returns where the binary log will have it.
+    /// Makes room for the primary's row, and starts the applier. Returns where the binary log will have the row; none if the
+    /// conflict is no longer as it was shown.
     ///
     /// # Errors
     /// When the row cannot be kept, or this account may not remove it: then it is still there.
-    pub(crate) fn remove(&self, conflict: &Conflict) -> Result<Place> {
+    pub(crate) fn remove(&self, conflict: &Conflict) -> Result<Option<Place>> {
+        let _lock = self.host()?.lock(Guarded::Role)?;
+        if !matches!(self.look()?, Ok(Some(now)) if now == *conflict) {
+            return Ok(None);
+        }
         let (mut connection, _) = self.connect()?;
         if let Some(insert) = &conflict.insert {
             self.keep(insert)?;
         }
         conflict.table.remove(&mut connection, &conflict.key)?;
-        Place::of_next_write(&mut connection)
+        let place = Place::of_next_write(&mut connection)?;
+        self.start_applier()?;
+        Ok(Some(place))
+    }
+
+    /// With the receiver stopped as well, MariaDB would delete the relay log.
+    fn start_applier(&self) -> Result<()> {
+        if self
+            .observe()?
+            .link
+            .is_some_and(|link| link.receiver != Thread::Stopped)
+        {
+            connect::local(&self.config, ASK)?.start_applier()?;
+        }
+        Ok(())
     }
 
     fn keep(&self, insert: &str) -> Result<()> {
@@ -168,15 +216,16 @@ impl Replica {
         written.map_err(|error| Error::file("cannot write", path, error))
     }
 
-    /// Starts the applier, and waits until it has executed all that the primary has by now, has stopped again, or has another primary.
+    /// Waits until the applier has executed all that the primary has by now, has stopped again, or has another primary.
+    /// Without a primary, what was received is all there is.
     ///
     /// # Errors
-    /// When the primary does not answer.
-    pub(crate) fn go_on(&self) -> Result<()> {
+    /// When the local server does not answer.
+    pub(crate) fn await_applier(&self) -> Result<()> {
         let source = |server: &Server| server.link.as_ref().map(|link| link.source.clone());
         let address = source(&self.observe()?).unwrap_or_default();
-        connect::local(&self.config, ASK)?.start_applier()?;
-        let goal = observe::remote(&self.config, &self.config.node_at(&address), ASK)?.gtids;
+        let primary = observe::remote(&self.config, &self.config.node_at(&address), ASK);
+        let goal = primary.or_else(|_| self.observe())?.gtids;
         Deadline::after(CATCH_UP).poll("the execution of what came meanwhile", STEP, || {
             let server = self.observe()?;
             let works = server.link.as_ref().is_some_and(|link| link.applier != Thread::Stopped);

@@ -1,0 +1,100 @@
+//! Removes errant transactions that changed no data, such as ANALYZE TABLE or FLUSH on a replica, from the replica's history.
+//!
+//! A server forgets a GTID only when its binary log is reset. The old files are kept; the relay log is not touched.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::Replica;
+use crate::error::Result;
+use crate::mysql::decide::repair::{is_harmless, without_errant};
+use crate::mysql::dialect::rescue::Rescue;
+use crate::mysql::gtid::Position;
+use crate::mysql::host::locks::Guarded;
+use crate::mysql::node::Store;
+use crate::mysql::server::{connect, log_events, log_files, tables};
+use crate::mysql::state::{Thread, Transaction};
+
+/// How long the applier may take to stop, and the server to delete its binary log.
+const PATIENCE: Duration = Duration::from_secs(50);
+
+pub(crate) struct Errant {
+    /// Everything that was written on this server, including them.
+    own: Position,
+    pub(crate) count: usize,
+    pub(crate) statements: Vec<String>,
+}
+
+impl Replica {
+    /// This replica's errant transactions, if its binary log shows that all of them are harmless.
+    pub(crate) fn harmless_errant(&self) -> Result<Option<Errant>> {
+        let server = self.observe()?;
+        let Some(clean) = without_errant(&server, &self.host()?.record()?) else {
+            return Ok(None);
+        };
+        // A replica whose applier works can be promoted as it is. A reset could cost it the proof of what it received.
+        if server
+            .link
+            .as_ref()
+            .is_some_and(|link| link.receiver == Thread::Connecting && link.applier == Thread::Running)
+        {
+            return Ok(None);
+        }
+        let own = server.own_transactions();
+        let expected = clean.distance_to(&server.gtids);
+        let is_errant =
+            |it: &Transaction| it.server_id == server.server_id && own.reaches(&it.gtid) && !clean.covers(&it.gtid);
+        let mut found = Vec::new();
+        for file in log_files::list(Path::new(&server.binlog_base))?.iter().rev() {
+            // What cannot be read is not known to be harmless.
+            let Ok(more) = log_events::transactions(file, 0, self.context.deadline, is_errant) else {
+                break;
+            };
+            found.splice(..0, more);
+            if found.len() as u64 >= expected {
+                break;
+            }
+        }
+        let memory_tables: Vec<String> = tables::in_memory(&self.config)?
+            .iter()
+            .map(tables::Table::quoted)
+            .collect();
+        if found.len() as u64 != expected || !found.iter().all(|it| is_harmless(it, &memory_tables)) {
+            return Ok(None);
+        }
+        Ok(Some(Errant {
+            own,
+            count: found.len(),
+            statements: found.into_iter().flat_map(|it| it.statements).collect(),
+        }))
+    }
+
+    /// Removes them and starts the applier. Returns the names of the old binary log files; none if the server has changed since
+    /// they were shown.
+    pub(crate) fn remove_errant(&self, errant: &Errant) -> Result<Option<String>> {
+        let host = self.host()?;
+        let _locks = (host.lock(Guarded::Role)?, host.lock(Guarded::Positions)?);
+        if without_errant(&self.observe()?, &host.record()?).is_none() {
+            return Ok(None);
+        }
+        let mut rescue = Rescue::new(connect::local_connection(&self.config, PATIENCE)?)?;
+        rescue.stop_applier()?;
+        let kept = self.restart_binlog(&mut rescue, errant);
+        self.start_applier().and(kept)
+    }
+
+    fn restart_binlog(&self, rescue: &mut Rescue, errant: &Errant) -> Result<Option<String>> {
+        let (host, server) = (self.host()?, self.observe()?);
+        let Some(clean) = without_errant(&server, &host.record()?) else {
+            return Ok(None);
+        };
+        if server.own_transactions() != errant.own {
+            return Ok(None);
+        }
+        let kept = log_files::keep(Path::new(&server.binlog_base))?;
+        rescue.restart_binlog(&clean)?;
+        // Last: after an interruption, the next audit finds the lost position.
+        host.forget_sample()?;
+        Ok(Some(kept))
+    }
+}

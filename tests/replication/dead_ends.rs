@@ -1,0 +1,159 @@
+//! A broken replica can be repaired, and becomes primary with what it has received if the primary is lost for good.
+
+use mysql::prelude::Queryable;
+use nix::fcntl::{Flock, FlockArg};
+
+use crate::broken::{stop_at_row, write_logged, write_unlogged};
+use crate::lab::{Lab, N1, N2};
+use crate::sql::{either, is_mariadb};
+use crate::support::family::family;
+use crate::support::server::SOON;
+use crate::support::{check, eventually};
+
+/// The output, without its line breaks.
+#[track_caller]
+fn repair(lab: &Lab, code: i32) -> String {
+    let ended = lab.call(N2).typed(&["repair", "n2", "--yes"]).expect(code);
+    ended.stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn restart_replica(lab: &Lab) {
+    lab.transition().stop(&[N2]).carry_out();
+    lab.transition().start(&[N2]).carry_out();
+}
+
+#[test]
+fn repair_beside_a_primary() {
+    let lab = Lab::pair();
+    check(&lab, errant_maintenance_is_removed_from_the_history);
+    check(&lab, a_repair_checks_again_once_it_has_the_lock);
+    check(&lab, a_memory_table_is_named_as_the_cause);
+}
+
+fn errant_maintenance_is_removed_from_the_history(lab: &Lab) {
+    write_logged(lab, N2, "FLUSH PRIVILEGES");
+    lab.sql(N2, "FLUSH BINARY LOGS");
+    write_logged(lab, N2, "ANALYZE TABLE app.t");
+    lab.write(N1, 6);
+    lab.monitor(N2).warns(0, &["baton repair"]);
+    let said = repair(lab, 0);
+    assert!(
+        said.contains("FLUSH PRIVILEGES") && said.contains("binlog.*.kept-"),
+        "{said}"
+    );
+    lab.same_rows(&[N1, N2]);
+    eventually("an ACK from the repaired replica", SOON, || {
+        lab.monitor(N2).expect(0);
+        lab.monitor(N1);
+        let status: Option<(String, String)> = lab
+            .server(N2)
+            .root()
+            .query_first(either(
+                "SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'",
+                "SHOW STATUS LIKE 'Rpl_semi_sync_replica_status'",
+            ))
+            .unwrap();
+        (status?.1 == "ON").then_some(())
+    });
+}
+
+/// A colleague fixes the row after the repair has shown it.
+fn a_repair_checks_again_once_it_has_the_lock(lab: &Lab) {
+    stop_at_row(lab, N2, 7);
+    let instance = &lab.server(N2).instance;
+    let lock = lab.kept(N2, &format!("../../../../run/baton/{instance}.role.lock"));
+    let lock = Flock::lock(std::fs::File::create(lock).unwrap(), FlockArg::LockExclusive).unwrap();
+    let shown = || {
+        lab.server(N2).ask(
+            "SELECT COUNT(*) FROM mysql.general_log WHERE argument LIKE 'SELECT `id` AS v0%' \
+        AND thread_id NOT IN (SELECT ID FROM information_schema.PROCESSLIST)",
+        )
+    };
+    lab.sql(N2, "SET GLOBAL log_output='TABLE'; SET GLOBAL general_log=ON");
+    let call = lab.call(N2);
+    let late = std::thread::spawn(move || call.typed(&["repair", "n2", "--yes"]));
+    eventually("the repair's first look at the row", SOON, || {
+        (shown() != "0").then_some(())
+    });
+    write_unlogged(lab, N2, "DELETE FROM app.t WHERE id=7");
+    lab.start_applier(N2);
+    lab.same_rows(&[N1, N2]);
+    drop(lock);
+    assert!(late.join().unwrap().expect(1).stdout.contains("in the meantime"));
+    assert_eq!(lab.rows(N2)[&7], 7);
+}
+
+fn a_memory_table_is_named_as_the_cause(lab: &Lab) {
+    let advice = "ALTER TABLE `app`.`cache` ENGINE=InnoDB";
+    lab.sql(
+        N1,
+        "CREATE TABLE app.cache (id INT PRIMARY KEY) ENGINE=MEMORY; INSERT INTO app.cache VALUES (1)",
+    );
+    lab.same_rows(&[N1, N2]);
+    restart_replica(lab);
+    lab.await_rejoined(N2, N1);
+    lab.sql(N2, "SELECT * FROM app.cache");
+    let said = repair(lab, 0);
+    assert!(said.contains(advice), "{said}");
+    lab.sql(N1, "UPDATE app.cache SET id=2");
+    lab.await_applier(N2, "No");
+    let said = repair(lab, 1);
+    assert!(said.contains(advice) && said.contains("baton rebuild n2"), "{said}");
+}
+
+#[test]
+fn a_duplicate_row_is_repaired_without_a_primary() {
+    let lab = Lab::pair();
+    stop_at_row(&lab, N2, 6);
+    lab.write(N1, 7);
+    lab.power_off_primary();
+    lab.promote_replica().expect(1).says(&["baton repair"]);
+    repair(&lab, 0);
+    lab.promote_replica().expect(0);
+    assert!(lab.is_proven());
+    assert_eq!(lab.rows(N2), (1..=7).map(|id| (id, id)).collect());
+}
+
+#[test]
+fn an_accepted_loss_applies_everything_that_can_be_applied() {
+    let lab = Lab::pair();
+    lab.sql(N1, "CREATE TABLE app.gone (id INT PRIMARY KEY)");
+    lab.same_rows(&[N1, N2]);
+    write_unlogged(&lab, N2, "DROP TABLE app.gone");
+    write_logged(&lab, N2, "DELETE FROM app.t WHERE id=1");
+    lab.sql(
+        N1,
+        "BEGIN; UPDATE app.t SET v=0 WHERE id=1; INSERT INTO app.t VALUES (6, 6); COMMIT",
+    );
+    lab.sql(N1, "INSERT INTO app.gone VALUES (1); INSERT INTO app.gone VALUES (2)");
+    lab.write_rows(7..=9);
+    lab.await_applier(N2, "No");
+    lab.power_off_primary();
+    assert!(repair(&lab, 1).contains("baton accept-loss"));
+    lab.accept_loss();
+    assert_eq!(lab.ids(N2), Vec::from_iter(2..=9));
+    assert!(!lab.is_proven());
+    assert_eq!(
+        lab.server(N2).ask(&format!("SELECT @@{}", family().exec_mode)),
+        "STRICT"
+    );
+    lab.transition().start(&[N1]).carry_out();
+    lab.monitor(N1).warns(0, &["quarantined"]);
+}
+
+#[test]
+fn a_replica_that_crashed_applies_its_relay_log() {
+    let lab = Lab::pair();
+    lab.stop_applier(N2);
+    lab.write_rows(6..=9);
+    lab.power_off_primary();
+    lab.server(N2).crash();
+    restart_replica(&lab);
+    if is_mariadb() {
+        lab.promote_replica().expect(1).says(&["baton accept-loss"]);
+        lab.accept_loss();
+    } else {
+        lab.promote_replica().expect(0);
+    }
+    assert_eq!(lab.ids(N2), Vec::from_iter(1..=9));
+}

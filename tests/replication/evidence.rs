@@ -1,0 +1,97 @@
+//! What vanishes from a server's history is noticed, and the node stops counting as proof.
+
+use crate::lab::{Lab, N1, N2};
+use crate::sql::{either, is_mariadb};
+use crate::support::eventually;
+use crate::support::server::SOON;
+
+#[test]
+fn a_relay_log_that_is_reset_during_a_failover_proves_nothing() {
+    let lab = Lab::pair();
+    lab.stop_applier(N2);
+    lab.write_rows(6..=10);
+    lab.power_off_primary();
+    lab.sql(N2, "STOP REPLICA; RESET REPLICA; START REPLICA");
+    lab.promote_replica()
+        .expect(1)
+        .says(&["start n1", "n2 may have lost them"]);
+    lab.transition().start(&[N1]).promote(N1).carry_out();
+    lab.await_rejoined(N2, N1);
+    assert_eq!(lab.same_rows(&[N1, N2]).len(), 10);
+}
+
+/// The replica is quarantined while the primary serves, and is refused once that is lost.
+fn replica_is_cut_off(lab: &Lab) {
+    assert_eq!(lab.monitor(N1).code, 8);
+    lab.let_compare(N2);
+    lab.monitor(N2).warns(0, &["quarantined", "rebuild"]);
+    lab.monitor(N1);
+    lab.write(N1, 99);
+    lab.power_off_primary();
+    lab.promote_replica().expect(1).says(&["GTID history has a break"]);
+    lab.accept_loss();
+    assert!(!lab.is_proven());
+}
+
+/// By the next monitor, the position is beyond the old one again.
+#[test]
+fn reset_master_on_the_primary_cuts_off_its_replicas() {
+    let lab = Lab::pair();
+    lab.stop_receiver(N2);
+    lab.server(N1).disable_semi_sync();
+    lab.sql(N1, "RESET MASTER");
+    lab.write_rows(6..=20);
+    lab.start_receiver(N2);
+    replica_is_cut_off(&lab);
+    lab.transition().start(&[N1]).carry_out();
+    lab.monitor(N1).warns(0, &["quarantined"]);
+    assert!(lab.ids(N1).contains(&6), "the former primary keeps the rows");
+}
+
+#[test]
+fn an_import_that_sets_the_gtid_state_cuts_off_the_replicas() {
+    let lab = Lab::pair();
+    let gtids = either(
+        "RESET MASTER; SET GLOBAL gtid_binlog_state='0-11-50'",
+        "SET GLOBAL gtid_purged='+aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-50'",
+    );
+    lab.sql(
+        N1,
+        &format!("SET sql_log_bin=0; {gtids}; CREATE TABLE app.imported (id INT PRIMARY KEY)"),
+    );
+    replica_is_cut_off(&lab);
+}
+
+#[test]
+fn a_replica_whose_position_went_back_is_quarantined() {
+    let lab = Lab::pair();
+    lab.sql(N2, "STOP REPLICA; RESET MASTER");
+    if is_mariadb() {
+        lab.sql(N2, "SET GLOBAL gtid_slave_pos='0-11-1'");
+    }
+    lab.monitor(N2)
+        .warns(0, &["quarantined", "GTID position was reset", "rebuild"]);
+    assert_eq!(lab.score(N2), None);
+}
+
+#[test]
+fn a_skipped_transaction_is_noticed_and_a_restarted_applier_is_not() {
+    let lab = Lab::pair();
+    lab.sql(
+        N2,
+        "STOP REPLICA SQL_THREAD; FLUSH BINARY LOGS; START REPLICA SQL_THREAD",
+    );
+    lab.write_rows(6..=7);
+    lab.same_rows(&[N1, N2]);
+    lab.monitor(N2).expect(0);
+    lab.stop_applier(N2);
+    lab.write(N1, 8);
+    let gtid = lab.beyond(N1, N2);
+    lab.write(N1, 9);
+    lab.power_off_primary();
+    let inject = format!("SET GLOBAL super_read_only=OFF; SET gtid_next='{gtid}'; BEGIN; COMMIT");
+    lab.sql(N2, either("SET GLOBAL sql_slave_skip_counter=1", &inject));
+    lab.start_applier(N2);
+    eventually("row 9", SOON, || lab.ids(N2).contains(&9).then_some(()));
+    lab.promote_replica().expect(1).says(&["skipped transactions", "gap"]);
+}
