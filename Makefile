@@ -93,6 +93,9 @@ test-more: packages test-versions ## what `make test` leaves out: other server v
 	cargo test --quiet --test cluster -- more 3
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --test cluster -- pair-rebuild-of-2-gb || exit; done
 	tests/packages $(FROM)
+	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour tests/upgrade-cluster || exit; done
+	cargo test --quiet --test upgrade -- --ignored --skip record_fixtures
+	tests/in-lab sid upgrade --quiet --include-ignored --skip record_fixtures
 	cargo test --test bare -- --ignored --nocapture --test-threads 1
 	tests/machines
 

@@ -44,6 +44,9 @@ pub(crate) enum Error {
     Silent { address: String, doing: String },
     #[error("unexpected answer from {from}: {got}")]
     Unexpected { from: String, got: String },
+    /// Stored state that is corrupt, or has a format that this build does not know.
+    #[error("{place} is unreadable ({why})")]
+    Unreadable { place: String, why: String },
     #[error("kernel refused to {doing}: {message} (errno {errno})")]
     Kernel { doing: String, errno: i32, message: String },
     /// The world is not as it must be after acting, or forbids going on; the text says what, where and what to do.
@@ -77,6 +80,10 @@ impl Error {
             Error::During { source, .. } => source.cause(),
             error => error,
         }
+    }
+
+    pub(crate) fn is_unreadable(&self) -> bool {
+        matches!(self.cause(), Error::Unreadable { .. })
     }
 
     pub(crate) fn parameter(name: &str, value: &str, allowed: impl Into<String>) -> Self {

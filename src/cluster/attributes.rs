@@ -50,6 +50,12 @@ impl Cluster {
         self.write(name, None, &["-p"])
     }
 
+    /// Deletes one regardless of what this node last published, so that the next value is published in any case.
+    pub(crate) fn reset_private(&self, name: &str) -> Result<()> {
+        self.delete_private(name)?;
+        Published::load(&self.resource).forget(name)
+    }
+
     /// Sets or deletes one, if it is not so already, without waiting for the other nodes. Returns whether Pacemaker was told.
     pub(crate) fn publish_private(&self, name: &str, value: Option<&str>) -> Result<bool> {
         self.publish(name, value, &["-p"])

@@ -15,6 +15,8 @@ pub(crate) mod xml;
 pub(crate) use status::Running;
 pub(crate) use tools::Tools;
 
+use std::time::Duration;
+
 use crate::error::{Error, Result};
 use crate::ocf::env::Context;
 use crate::sys::command::{Command, Output};
@@ -24,6 +26,12 @@ use xml::Element;
 /// Exit status of Pacemaker's tools for "no such attribute" (CRM_EX_NOSUCH). No other one may be taken for it: a
 /// cluster that cannot be asked is not one in which nobody was ever promoted.
 const NO_SUCH: i32 = 105;
+/// Exit status for an unknown option (CRM_EX_USAGE).
+const USAGE: i32 = 64;
+/// The states of a controller that has joined the cluster, and therefore has synchronized its CIB.
+const JOINED: [&str; 4] = ["S_NOT_DC", "S_IDLE", "S_POLICY_ENGINE", "S_TRANSITION_ENGINE"];
+/// How long another node's controller may take to answer.
+const PING: Duration = Duration::from_secs(2);
 /// The feature set from which the attribute tools know `--wait` (Pacemaker 2.1.6).
 const WAIT_SINCE: (u32, u32, u32) = (3, 17, 4);
 /// The set of cluster options that holds our facts, apart from Pacemaker's own.
@@ -76,16 +84,41 @@ impl Cluster {
         self.tool("crm_attribute", &arguments).output(self.limit()).map(drop)
     }
 
-    /// Whether the copy of the configuration that another node has says the same.
-    pub(crate) fn is_shown_by(&self, node: &str, name: &str, value: &str) -> Result<bool> {
+    /// A cluster option as another node has it.
+    ///
+    /// # Errors
+    /// When that node does not answer.
+    pub(crate) fn property_on(&self, node: &str, name: &str) -> Result<Option<String>> {
         let xpath = format!("//cluster_property_set[@id='{PROPERTY_SET}']/nvpair[@name='{name}']");
         let tool = self.tool(
             "cibadmin",
             &["--query", "--node", node, "--xpath", &xpath, "--timeout", "2"],
         );
         let output = tool.run(self.limit())?;
-        let shown = Element::parse(&output.stdout).ok();
-        Ok(output.status.success() && shown.is_some_and(|nvpair| nvpair.get("value") == Some(value)))
+        match output.status.code() {
+            Some(0) => {
+                let nvpair = Element::parse(&output.stdout).ok();
+                Ok(nvpair.and_then(|nvpair| nvpair.get("value").map(str::to_owned)))
+            }
+            Some(NO_SUCH) => Ok(None),
+            // Pacemaker 3.0.2 deprecated --node, and no other tool reads a peer's CIB.
+            Some(USAGE) => self.property_delivered_to(node, name),
+            _ => Err(failed(&tool, &output)),
+        }
+    }
+
+    /// Corosync delivers CIB updates and controller messages in one order. A member that answers a ping has therefore received
+    /// every update that this node applied before sending it.
+    fn property_delivered_to(&self, node: &str, name: &str) -> Result<Option<String>> {
+        let value = self.property(name)?;
+        let ping = self.tool("crmadmin", &["--status", node]);
+        let answer = ping.output(self.limit().within(PING))?;
+        let has_joined = JOINED.iter().any(|state| answer.contains(state));
+        // A node that joined in between may have brought another CIB.
+        if has_joined && self.property(name)? == value {
+            return Ok(value);
+        }
+        Ok(None)
     }
 
     fn tool(&self, name: &str, arguments: &[&str]) -> Command {

@@ -16,9 +16,12 @@ use crate::sys::process::{self, Process};
 /// Somebody else may have changed an attribute: after this time it is told again.
 const VALID: Duration = Duration::from_secs(60);
 const DAEMON: &str = "pacemaker-attrd";
+/// A file of any other format is discarded.
+const FORMAT: u64 = 2;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Contents {
+    format: u64,
     daemon: Option<Process>,
     values: BTreeMap<String, (Option<String>, SystemTime)>,
 }
@@ -33,8 +36,9 @@ impl Published {
         let path = Path::new(RUN_DIRECTORY).join(format!("{resource}.published"));
         let bytes = files::read(&path).ok().flatten().unwrap_or_default();
         let mut contents: Contents = serde_json::from_slice(&bytes).unwrap_or_default();
-        if !contents.daemon.as_ref().is_some_and(Process::is_alive) {
+        if contents.format != FORMAT || !contents.daemon.as_ref().is_some_and(Process::is_alive) {
             contents = Contents {
+                format: FORMAT,
                 daemon: process::named(DAEMON),
                 ..Contents::default()
             };

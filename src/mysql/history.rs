@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::host::fact;
 use super::state::Epoch;
+use super::stored;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::timeline::{ASKED, LOST, Mark, Reader, WITHDRAWN};
 use crate::sys::clock;
@@ -104,10 +104,8 @@ pub(crate) fn with(mut kept: Vec<Promotion>, promotion: Promotion) -> Option<Vec
 
 /// The promotions that are kept, the last one at the end. One that is too young to be kept is there without its phases.
 pub(crate) fn read(configuration: &Configuration, resource: &str) -> Vec<Promotion> {
-    let kept = configuration.option(&fact(resource, "history")).unwrap_or_default();
-    let mut kept: Vec<Promotion> = serde_json::from_str(kept).unwrap_or_default();
-    let epoch = configuration.option(&fact(resource, "epoch")).unwrap_or_default();
-    let epoch = serde_json::from_str(epoch).ok();
+    let mut kept = stored::history(configuration, resource).unwrap_or_default();
+    let epoch = stored::epoch(configuration, resource).unwrap_or_default();
     let young = epoch.and_then(|epoch| with(kept.clone(), Promotion::of(&epoch, resource, "")));
     kept = young.unwrap_or(kept);
     kept

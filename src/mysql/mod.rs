@@ -23,6 +23,7 @@ mod replication;
 mod resource;
 pub(crate) mod server;
 mod state;
+pub(crate) mod stored;
 mod upgrade;
 
 use std::path::Path;
@@ -78,6 +79,9 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         return actions::validate::run(context, &config);
     }
     let host = Host::open(context, &config, patience(action, &config))?;
+    if let Err(error) = host.prepare_record() {
+        log::warning(&format!("cannot update this node's record yet: {error}"));
+    }
     let resource = host.resource();
     match action {
         Action::Start => {
@@ -93,7 +97,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             {
                 log::debug(&format!("whether another node asks for a copy is not known: {error}"));
             }
-            let outcome = actions::monitor::run(&resource);
+            let outcome = actions::unreadable::monitor(&host);
             if let Err(error) = host.note_promotion() {
                 log::debug(&format!("the last promotion is not in the history yet: {error}"));
             }
@@ -109,10 +113,10 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         }
         Action::Promote => {
             let _lock = host.lock(host::locks::Guarded::Role)?;
-            actions::promote::run(&resource)
+            actions::unreadable::promote(&host)
         }
         Action::Demote => actions::demote::run(&resource),
-        Action::Notify => actions::notify::run(&resource),
+        Action::Notify => actions::unreadable::notify(&host),
         Action::ReloadAgent => actions::reload::run(&resource),
         Action::ValidateAll | Action::Stop | Action::MetaData => Ok(Outcome::SUCCESS),
     }
@@ -134,6 +138,10 @@ fn foreign(action: Action, context: &Context) -> Result<Option<Outcome>> {
     let Some(owner) = server::owner::other_owner(datadir, &context.instance)? else {
         return Ok(None);
     };
+    // A corrupt owner file names no resource, and must not hide this resource's server.
+    if owner.is_empty() || !host::directory(&owner).is_dir() {
+        return Ok(None);
+    }
     let shown = datadir.display();
     let reason = format!("datadir {shown}: resource {owner} runs a server on it; every resource needs one of its own");
     Ok(match action {

@@ -8,11 +8,12 @@ use super::decide::reason::Reason;
 pub(crate) use super::decide::takeover::Takeover;
 use super::decide::takeover::{Candidate, takeover};
 pub(crate) use super::gtid::Position;
-use super::host::{Host, fact};
+use super::host::Host;
 use super::node::ClusterState;
 use super::server::observe;
 use super::state::{AckerStatus, Answer, Epoch, Link, Request, Seen, Server, Thread};
 pub(crate) use super::state::{Condition, Cure};
+use super::stored;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::error::{Error, Result};
 
@@ -21,6 +22,8 @@ const TOO_EARLY: &str = "the question ended too early";
 pub(crate) struct Overview {
     pub(super) config: Config,
     instances: Option<usize>,
+    /// The cluster option that blocks all promotions.
+    unreadable: Option<String>,
     pub(crate) epoch: Option<Epoch>,
     pub(crate) members: Vec<Member>,
     /// Why the agents could not be asked what they found wrong.
@@ -53,8 +56,7 @@ impl Overview {
         patience: Duration,
     ) -> Result<Overview> {
         let (context, config) = config::of(resource, own_name, 2 * patience)?;
-        let epoch = configuration.option(&fact(&resource.id, "epoch"));
-        let epoch: Option<Epoch> = epoch.and_then(|text| serde_json::from_str(text).ok());
+        let epoch = stored::epoch(configuration, &resource.id).unwrap_or_default();
         let (servers, said) = std::thread::scope(|scope| {
             let config = &config;
             let ask = |node: &'a String| scope.spawn(move || server_of(config, node, node == own_name, patience));
@@ -100,6 +102,7 @@ impl Overview {
         let members = nodes.iter().zip(servers).map(member).collect();
         Ok(Overview {
             instances: context.instances,
+            unreadable: stored::unreadable(configuration, &resource.id),
             epoch,
             members,
             unheard,
@@ -129,6 +132,9 @@ impl Overview {
         let silent = left.filter(|member| member.server.is_err());
         let silent: Vec<String> = silent.map(|member| member.node.clone()).collect();
         let decide = |candidate: &Candidate<'a>| {
+            if let Some(problem) = &self.unreadable {
+                return Takeover::Refused(Reason::Mistake(problem.clone()));
+            }
             let others = candidates.iter().filter(|other| other.node != candidate.node);
             let others: Vec<Candidate<'a>> = others.copied().collect();
             takeover(
@@ -298,6 +304,7 @@ mod tests {
         Overview {
             config: Config::from(&context).unwrap(),
             instances: Some(2),
+            unreadable: None,
             epoch: Some(Epoch {
                 required,
                 ..epoch("n1", 3, "0-1-5")

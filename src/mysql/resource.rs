@@ -76,6 +76,14 @@ impl Resource<'_> {
         server.link.as_ref().map(|link| self.config.node_at(&link.source))
     }
 
+    /// The cluster's epoch, or none if it is unreadable. Never use this to decide a promotion.
+    pub(crate) fn readable_epoch(&self) -> Result<Option<Epoch>> {
+        match self.cluster.epoch() {
+            Err(error) if error.is_unreadable() => Ok(None),
+            other => other,
+        }
+    }
+
     /// The number under which the epoch lists this node as an acker.
     pub(crate) fn listed_number(&self, epoch: Option<&Epoch>) -> Option<u64> {
         epoch?.ackers.get(self.cluster.own_name()).copied()

@@ -255,6 +255,7 @@ impl Error {
             | Error::Silent { .. }
             | Error::Unexpected { .. }
             | Error::Kernel { .. }
+            | Error::Unreadable { .. }
             | Error::State(_) => OcfCode::ErrGeneric,
         }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::screen::{self, Colour};
 use super::site::Site;
-use super::{Health, shown};
+use super::{Health, repair_state, shown};
 use crate::error::{Result, seconds};
 use crate::mysql::history::{self, Promotion};
 use crate::sys::clock;
@@ -13,15 +13,23 @@ pub(super) fn run(site: &Site, count: usize, json: bool) -> Result<Health> {
     let mut promotions = history::read(&site.configuration, &site.resource.id);
     promotions.reverse();
     promotions.truncate(count);
+    let unreadable = repair_state::trouble(site);
+    let health = if unreadable.is_some() {
+        Health::Degraded
+    } else {
+        Health::Fine
+    };
     if json {
         screen::say(&shown(&promotions)?);
-        return Ok(Health::Fine);
+        return Ok(health);
     }
-    if promotions.is_empty() {
+    if let Some(trouble) = unreadable {
+        trouble.print();
+    } else if promotions.is_empty() {
         screen::say("No node was ever promoted.");
     }
     promotions.iter().for_each(print);
-    Ok(Health::Fine)
+    Ok(health)
 }
 
 fn print(promotion: &Promotion) {

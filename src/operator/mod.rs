@@ -10,6 +10,7 @@ mod pause;
 mod rebuild;
 mod remote;
 mod repair;
+mod repair_state;
 mod report;
 mod screen;
 mod setup;

@@ -19,6 +19,9 @@ pub(super) fn run(site: &Site, node: &str, yes: bool) -> Result<Health> {
         arguments.extend(yes.then_some("--yes"));
         return remote::interactive(node, &arguments);
     }
+    if let Some(health) = super::repair_state::run(site, yes)? {
+        return Ok(health);
+    }
     let replica = Replica::open(&site.resource, node)?;
     if let Some(errant) = replica.harmless_errant()? {
         return remove_errant(&replica, node, &errant, yes);

@@ -52,6 +52,7 @@ pub(super) fn troubles(site: &Site, overview: &Overview, primary: Option<&str>) 
         Ok(status) => {
             found.extend(cluster(status));
             found.extend(status.nodes.iter().filter_map(lost));
+            found.extend(super::repair_state::trouble(site));
             found.extend(addresses(site, primary));
             found.extend(
                 site.nodes()

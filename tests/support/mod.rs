@@ -206,7 +206,14 @@ impl Call {
 fn tools(state: &Path, how: &str) -> PathBuf {
     let directory = state.join("sbin").join(how);
     std::fs::create_dir_all(&directory).unwrap();
-    for tool in ["attrd_updater", "cibadmin", "crm_attribute", "crm_mon", "crm_node"] {
+    for tool in [
+        "attrd_updater",
+        "cibadmin",
+        "crm_attribute",
+        "crm_mon",
+        "crm_node",
+        "crmadmin",
+    ] {
         let stub = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stubs").join(tool);
         match std::os::unix::fs::symlink(stub, directory.join(tool)) {
             Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => panic!("{error}"),

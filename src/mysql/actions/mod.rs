@@ -7,4 +7,5 @@ pub(super) mod promote;
 pub(super) mod reload;
 pub(super) mod start;
 pub(super) mod stop;
+pub(super) mod unreadable;
 pub(super) mod validate;

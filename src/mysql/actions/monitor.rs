@@ -46,7 +46,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
 /// Where the server runs, and in which role.
 fn probe(resource: &Resource<'_>, record: &Record, seen: &Seen) -> Result<Outcome> {
     let is_writable = seen.server().is_some_and(|server| !server.read_only);
-    let epoch = if is_writable { resource.cluster.epoch()? } else { None };
+    let epoch = if is_writable { resource.readable_epoch()? } else { None };
     let verdict = report(View {
         epoch: epoch.as_ref(),
         ..view(resource, seen, record)

@@ -12,7 +12,11 @@ use crate::ocf::{Outcome, log};
 
 pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     let record = record_of_data(resource)?;
-    let epoch = resource.cluster.epoch()?;
+    let epoch = match resource.cluster.epoch() {
+        Err(error) if !error.is_unreadable() => return Err(error),
+        epoch => epoch,
+    };
+    let known = epoch.as_ref().ok().and_then(Option::as_ref);
     let own_name = resource.cluster.own_name();
     let server = match resource.server.liveness()? {
         Liveness::Running(_) => {
@@ -20,8 +24,8 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
             log::phase("server ready", || resource.server.await_ready())?
         }
         Liveness::Absent => {
-            let recovery = recovery(&record, epoch.as_ref(), own_name, resource.config.policy);
-            let recovery = before_launch(resource, recovery, &record, epoch.as_ref())?;
+            let recovery = recovery(&record, known, own_name, resource.config.policy);
+            let recovery = before_launch(resource, recovery, &record, &epoch)?;
             resource.server.launch(recovery)?
         }
     };
@@ -33,10 +37,10 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     if let Err(error) = upgrade::launch(resource.config, &server.version) {
         log::warning(&error.to_string());
     }
-    if resource.is_clustered() {
-        attach(resource, epoch.as_ref());
-    } else {
-        open_without_cluster(resource, &record)?;
+    match &epoch {
+        Err(error) => log::warning(&format!("replication is not started yet: {error}")),
+        Ok(_) if resource.is_clustered() => attach(resource, known),
+        Ok(_) => open_without_cluster(resource, &record)?,
     }
     Ok(Outcome::SUCCESS)
 }
@@ -74,7 +78,7 @@ fn before_launch(
     resource: &Resource<'_>,
     recovery: Recovery,
     record: &Record,
-    epoch: Option<&Epoch>,
+    epoch: &Result<Option<Epoch>>,
 ) -> Result<Recovery> {
     let copied = match recovery {
         Recovery::Truncate => log::phase("copy the binary log's end", || resource.server.copy_binlog_tail(record)),
@@ -90,10 +94,14 @@ fn before_launch(
         }
     };
     let boot_id = resource.store.boot_id()?;
-    let listed = resource.listed_number(epoch);
     resource.remember(|record| {
         // The primary removes a replica from the list when it sees it stop, and must not find it acknowledging again.
-        record.acker.retire(listed);
+        match epoch {
+            Ok(epoch) => record.acker.retire(resource.listed_number(epoch.as_ref())),
+            Err(_) if record.acker.used.is_some() => record.acker.retire(None),
+            // Nothing says which numbers were used. A guess could make the listed one look unused, which counts as proof.
+            Err(_) => {}
+        }
         if let Some(risk) = record.risk.take().filter(|_| record.role == Role::Primary) {
             record.damage = damage(&risk, &boot_id);
         }

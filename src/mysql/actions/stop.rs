@@ -79,5 +79,12 @@ fn withdraw(context: &Context, cluster: &Cluster) -> Result<()> {
     let acker = cluster.publish_private(&fact("acker"), None);
     let condition = cluster.publish_private(&fact("condition"), None);
     let health = cluster.set_unwell(false);
-    score.and(reader).and(position).and(acker).and(condition).and(health)
+    let standing = cluster.publish_private(&fact("standing"), None);
+    score
+        .and(reader)
+        .and(position)
+        .and(acker)
+        .and(standing)
+        .and(condition)
+        .and(health)
 }

@@ -13,7 +13,7 @@ use crate::mysql::decide::audit::{backlog_vanished, binlog_was_reset, count_skip
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{ClusterState, LocalServer, Store};
 use crate::mysql::server::{log_events, log_files};
-use crate::mysql::state::{Answer, Epoch, LogEnd, Record, Role, Sample, Seen, Server, Transaction};
+use crate::mysql::state::{Answer, Epoch, LogEnd, Record, Role, Sample, Seen, Server, Transaction, format};
 use crate::ocf::log;
 use crate::sys::files;
 
@@ -35,7 +35,7 @@ impl Host<'_> {
             return Ok(seen);
         };
         let now = Sample::of(process.pid, binlog_end, server, &record);
-        let earlier = files::read(&self.mark(SAMPLE))?.and_then(|json| serde_json::from_slice::<Sample>(&json).ok());
+        let earlier = files::read(&self.mark(SAMPLE))?.and_then(|json| format::value::<Sample>(&json).ok());
         if !self.audit_primary_binlog(&record)?
             && let Some(earlier) = &earlier
         {
@@ -51,7 +51,8 @@ impl Host<'_> {
             self.resume_sequence(server);
         }
         if earlier.as_ref() != Some(&now) {
-            let json = serde_json::to_string(&now).map_err(|error| Error::State(error.to_string()))?;
+            let json =
+                serde_json::to_string(&format::versioned(&now)).map_err(|error| Error::State(error.to_string()))?;
             self.mark_as(SAMPLE, &json)?;
         }
         Ok(seen)

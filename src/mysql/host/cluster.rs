@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
-use super::Host;
+use super::attributes::needing_repair;
+use super::{EpochRead, Host};
 use crate::cluster::{Cluster, Running};
 use crate::error::{Error, Result};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::observe;
-use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Server};
+use crate::mysql::state::format::{self, Defect, StoredEpoch, versioned};
+use crate::mysql::state::format1::Standing;
+use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Role, Server};
 use crate::ocf::log;
 
 /// A node's health makes Pacemaker plan anew: what passes within a failover must not delay that.
@@ -23,7 +25,14 @@ pub(crate) fn fact(instance: &str, what: &str) -> String {
     format!("baton-{instance}-{what}")
 }
 
-fn json(value: &impl Serialize) -> Result<String> {
+pub(crate) fn unreadable_option(name: &str, text: &str, defect: &Defect) -> Error {
+    Error::Unreadable {
+        place: format!("cluster option {name}"),
+        why: format!("{defect}; the value begins with '{text:.24}'"),
+    }
+}
+
+pub(super) fn json(value: &impl Serialize) -> Result<String> {
     serde_json::to_string(value).map_err(|error| Error::State(format!("cannot write a value as JSON: {error}")))
 }
 
@@ -40,32 +49,7 @@ impl Host<'_> {
 
     /// An option of the cluster's configuration; none where it is not set.
     pub(super) fn option(&self, name: &str) -> Result<Option<String>> {
-        let text = self
-            .cluster
-            .as_ref()
-            .map_or(Ok(None), |cluster| cluster.property(name))?;
-        Ok(text.filter(|text| !text.is_empty()))
-    }
-
-    /// A private attribute of every node. A value that cannot be read counts as none.
-    fn attributes<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<(String, T)>> {
-        let Some(cluster) = &self.cluster else {
-            return Ok(Vec::new());
-        };
-        let read = |(node, text): (String, String)| match serde_json::from_str(&text) {
-            Ok(value) => Some((node, value)),
-            Err(error) => {
-                log::warning(&format!("attribute {name} of {node} cannot be read ({error}): {text}"));
-                None
-            }
-        };
-        Ok(cluster.private_of_all(name)?.into_iter().filter_map(read).collect())
-    }
-
-    /// What the last monitor of every node found wrong.
-    pub(crate) fn conditions(&self) -> Result<BTreeMap<String, Condition>> {
-        let conditions = self.attributes(&self.fact("condition"))?;
-        Ok(conditions.into_iter().collect())
+        self.cluster.as_ref().map_or(Ok(None), |cluster| cluster.property(name))
     }
 
     /// Called by each monitor, after all that a failover waits for: shows in `crm_mon` that something has been wrong for a while.
@@ -81,7 +65,7 @@ impl Host<'_> {
     }
 
     /// Does nothing without a cluster.
-    fn tell(&self, how: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> {
+    pub(super) fn tell(&self, how: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> {
         self.cluster.as_ref().map_or(Ok(()), how)
     }
 }
@@ -104,28 +88,31 @@ impl ClusterState for Host<'_> {
         let Some(text) = self.option(&name)? else {
             return Ok(None);
         };
-        let epoch = serde_json::from_str(&text).map_err(|error| Error::Unexpected {
-            from: format!("cluster option {name}: {error}"),
-            got: text,
-        })?;
-        Ok(Some(epoch))
+        let stored = format::epoch(&text);
+        self.epoch_read.set(match &stored {
+            Ok(StoredEpoch::Current(_)) => EpochRead::Ordinary,
+            Ok(StoredEpoch::Format1(epoch)) => EpochRead::Format1(epoch.number),
+            Err(_) => EpochRead::Unreadable,
+        });
+        let stored = stored.map_err(|defect| unreadable_option(&name, &text, &defect))?;
+        Ok(Some(stored.into_epoch()))
     }
 
     fn store_epoch(&self, epoch: &Epoch) -> Result<()> {
-        self.set_option(&self.fact("epoch"), epoch)
+        self.set_option(&self.fact("epoch"), &versioned(epoch))
     }
 
     fn is_replicated(&self, epoch: &Epoch) -> Result<bool> {
         let Some((cluster, running)) = self.cluster.as_ref().zip(self.running()?) else {
             return Ok(false);
         };
-        let (name, text) = (self.fact("epoch"), json(epoch)?);
-        let has = |node: &String| {
-            let shown = cluster.is_shown_by(node, &name, &text);
-            shown.unwrap_or_else(|error| {
-                log::debug(&format!("{node} does not say whether it has the epoch: {error}"));
+        let has = |node: &String| match cluster.property_on(node, &self.fact("epoch")) {
+            // Another version of baton may have written the same epoch as a different text.
+            Ok(text) => format::epoch(&text.unwrap_or_default()).is_ok_and(|stored| stored.into_epoch() == *epoch),
+            Err(error) => {
+                log::warning(&format!("cannot verify that {node} has the epoch: {error}"));
                 false
-            })
+            }
         };
         let others: Vec<&String> = running.online.iter().filter(|node| *node != self.own_name()).collect();
         // A node that is neither online nor off may have quorum together with others.
@@ -135,7 +122,7 @@ impl ClusterState for Host<'_> {
 
     fn accepted_loss(&self) -> Result<Option<u64>> {
         let name = self.fact("accept-loss");
-        let Some(text) = self.option(&name)? else {
+        let Some(text) = self.option(&name)?.filter(|text| !text.is_empty()) else {
             return Ok(None);
         };
         // A mistyped consent is none.
@@ -153,7 +140,7 @@ impl ClusterState for Host<'_> {
     }
 
     fn report_position(&self, report: &PositionReport) -> Result<()> {
-        let text = json(report)?;
+        let text = json(&versioned(report))?;
         log::info(&format!("reporting {text}"));
         self.tell(|cluster| cluster.set_private(&self.fact("position"), &text))
     }
@@ -168,11 +155,17 @@ impl ClusterState for Host<'_> {
     }
 
     fn publish_acker_status(&self, status: &AckerStatus) -> Result<()> {
-        let text = json(status)?;
+        if let EpochRead::Format1(epoch) = self.epoch_read.get() {
+            let text = json(&Standing::of(status, epoch))?;
+            self.tell(|cluster| cluster.publish_private(&self.fact("standing"), Some(&text)).map(drop))?;
+        }
+        let text = json(&versioned(status))?;
         self.tell(|cluster| cluster.publish_private(&self.fact("acker"), Some(&text)).map(drop))
     }
 
     fn set_score(&self, score: Option<u32>) -> Result<bool> {
+        let is_blocked = self.blocker.borrow().is_some() && self.record()?.role == Role::Replica;
+        let score = if is_blocked { None } else { score };
         self.cluster
             .as_ref()
             .map_or(Ok(false), |cluster| cluster.set_score(score))
@@ -185,8 +178,14 @@ impl ClusterState for Host<'_> {
     }
 
     fn publish_condition(&self, condition: Option<&Condition>) -> Result<()> {
+        let blocked = self
+            .blocker
+            .borrow()
+            .as_ref()
+            .map(|reason| needing_repair(reason, condition));
+        let condition = blocked.as_ref().or(condition);
         self.condition.replace(condition.cloned());
-        let text = condition.map(json).transpose()?;
+        let text = condition.map(|condition| json(&versioned(condition))).transpose()?;
         self.tell(|cluster| {
             // A monitor finds the same again every second or two.
             let is_new = cluster.publish_private(&self.fact("condition"), text.as_deref())?;

@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use super::Host;
+use super::{Host, unreadable_option};
 use crate::error::Result;
 use crate::mysql::history::{Promotion, with};
 use crate::mysql::node::{ClusterState, Store};
-use crate::mysql::state::Role;
+use crate::mysql::state::{Role, format};
 use crate::sys::files;
 
 /// The addresses have followed by then, and the log has all of it.
@@ -16,6 +16,19 @@ const SETTLED: Duration = Duration::from_secs(5);
 const TAIL: u64 = 256 * 1024;
 
 impl Host<'_> {
+    pub(crate) fn history(&self) -> Result<Vec<Promotion>> {
+        let name = self.fact("history");
+        let Some(text) = self.option(&name)? else {
+            return Ok(Vec::new());
+        };
+        format::list(&text).map_err(|defect| unreadable_option(&name, &text, &defect))
+    }
+
+    pub(super) fn store_history(&self, promotions: &[Promotion]) -> Result<()> {
+        let entries: Vec<_> = promotions.iter().map(format::versioned).collect();
+        self.set_option(&self.fact("history"), &entries)
+    }
+
     /// Called by each monitor of a primary. Does something once for each promotion.
     ///
     /// # Errors
@@ -40,11 +53,8 @@ impl Host<'_> {
             .log_file()
             .and_then(|path| files::tail(Path::new(path), TAIL).ok());
         let promotion = Promotion::of(&epoch, self.instance(), &log.unwrap_or_default());
-        let option = self.fact("history");
-        let kept = self.option(&option)?.unwrap_or_default();
-        // What cannot be read is of another version, or somebody's mistake: nothing depends on it.
-        if let Some(all) = with(serde_json::from_str(&kept).unwrap_or_default(), promotion) {
-            self.set_option(&option, &all)?;
+        if let Some(all) = with(self.history()?, promotion) {
+            self.store_history(&all)?;
         }
         self.mark_as("history", &number)
     }

@@ -1,14 +1,17 @@
 //! The real node: its server, its files, Pacemaker's tools. Implements the seams of `node.rs`; decides nothing.
 
+mod attributes;
 mod audit;
 mod cluster;
 pub(super) mod history;
 pub(super) mod locks;
 mod rebuild;
+mod record;
+mod recover;
 mod server;
 pub(super) mod store;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use super::config::Config;
@@ -17,7 +20,8 @@ use super::state::Condition;
 use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::ocf::env::Context;
-pub(super) use cluster::fact;
+pub(super) use attributes::UnreadableAttribute;
+pub(super) use cluster::{fact, unreadable_option};
 pub(super) use store::directory;
 
 pub(crate) struct Host<'a> {
@@ -29,6 +33,20 @@ pub(crate) struct Host<'a> {
     patience: Duration,
     /// What this action has found wrong, and published.
     condition: RefCell<Option<Condition>>,
+    /// The unreadable state that blocks this node's promotion.
+    blocker: RefCell<Option<String>>,
+    unreadable_attributes: RefCell<Vec<UnreadableAttribute>>,
+    epoch_read: Cell<EpochRead>,
+}
+
+/// What this action found when it last read the cluster's epoch.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EpochRead {
+    /// Not read, not set, or in the current format.
+    Ordinary,
+    /// The epoch with this number has format 1, so its primary may still run that build.
+    Format1(u64),
+    Unreadable,
 }
 
 impl<'a> Host<'a> {
@@ -42,6 +60,9 @@ impl<'a> Host<'a> {
             config,
             patience: patience.unwrap_or(Duration::MAX),
             condition: RefCell::new(None),
+            blocker: RefCell::default(),
+            unreadable_attributes: RefCell::default(),
+            epoch_read: Cell::new(EpochRead::Ordinary),
             cluster: context.promotable.then(|| Cluster::open(context)).transpose()?,
         })
     }
@@ -54,6 +75,15 @@ impl<'a> Host<'a> {
             cluster: self,
             store: self,
         }
+    }
+
+    /// With a reason, this action publishes it as the node's condition and gives a replica no promotion score.
+    pub(crate) fn block_promotion(&self, reason: Option<String>) {
+        self.blocker.replace(reason);
+    }
+
+    pub(crate) fn saw_unreadable_epoch(&self) -> bool {
+        self.epoch_read.get() == EpochRead::Unreadable
     }
 
     fn instance(&self) -> &str {

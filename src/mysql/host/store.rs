@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::Host;
-use crate::error::{Error, Result};
+use super::record::{INTERIM, RECORD};
+use crate::error::Result;
 use crate::mysql::node::Store;
 use crate::mysql::state::Record;
 use crate::sys::files::{self, RUN_DIRECTORY};
@@ -19,23 +20,20 @@ pub(in crate::mysql) fn directory(instance: &str) -> PathBuf {
     Path::new(DIRECTORY).join(instance)
 }
 
-fn record_path(instance: &str) -> PathBuf {
-    directory(instance).join("record.json")
-}
-
 /// For a node that leaves its cluster: another one would take the record for its own.
 pub(in crate::mysql) fn forget(instance: &str) -> Result<()> {
-    files::remove(&record_path(instance))
+    files::remove(&directory(instance).join(INTERIM))?;
+    files::remove(&directory(instance).join(RECORD))
 }
 
 impl Host<'_> {
     /// Whether [`Host::mark_as`] noted this value last.
-    pub(super) fn is_marked(&self, name: &str, value: &str) -> Result<bool> {
+    pub(crate) fn is_marked(&self, name: &str, value: &str) -> Result<bool> {
         Ok(files::read(&self.mark(name))?.is_some_and(|known| known == value.as_bytes()))
     }
 
     /// Notes a value until the next boot.
-    pub(super) fn mark_as(&self, name: &str, value: &str) -> Result<()> {
+    pub(crate) fn mark_as(&self, name: &str, value: &str) -> Result<()> {
         write_mark(&self.mark(name), value)
     }
 
@@ -71,25 +69,11 @@ fn write_mark(path: &Path, value: &str) -> Result<()> {
 
 impl Store for Host<'_> {
     fn record(&self) -> Result<Record> {
-        let path = record_path(self.instance());
-        let Some(bytes) = files::read(&path)? else {
-            return Ok(Record::default());
-        };
-        serde_json::from_slice(&bytes).map_err(|error| Error::Unexpected {
-            from: format!(
-                "{}: {error}; if it is damaged, move it away and check the data of this node",
-                path.display()
-            ),
-            got: String::from_utf8_lossy(&bytes).into_owned(),
-        })
+        self.load_record()
     }
 
     fn store_record(&self, record: &Record) -> Result<()> {
-        let path = record_path(self.instance());
-        files::private_directory(&directory(self.instance()))?;
-        let json = serde_json::to_vec(record)
-            .map_err(|error| Error::State(format!("cannot write {}: {error}", path.display())))?;
-        files::replace(&path, &json)
+        self.save_record(record)
     }
 
     fn unchanged_for(&self, what: &str, value: &str) -> Result<Duration> {

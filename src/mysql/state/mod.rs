@@ -2,6 +2,10 @@
 //!
 //! Invariant: no I/O here, no decisions.
 
+pub(crate) mod format;
+pub(crate) mod format1;
+#[cfg(test)]
+mod format_tests;
 mod record;
 mod sample;
 mod semi_sync;
@@ -170,7 +174,7 @@ impl Server {
 }
 
 /// The time of one primary. Stored in the cluster's configuration, which survives an outage of all nodes.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Epoch {
     pub(crate) number: u64,
     pub(crate) node: String,

@@ -31,6 +31,7 @@ mod purged;
 mod rebuild;
 mod restart;
 mod tls;
+mod upgrade;
 mod voter;
 
 use std::time::Duration;
@@ -72,6 +73,7 @@ impl Act {
         match (setting.flavour.family(), setting.nodes) {
             (Family::MySql, _) if WITH_ANY_SERVER.contains(&self.name) => None,
             _ if interrupted::ACTS.iter().any(|act| act.name == self.name) => Some(Occasion::NowAndThen),
+            _ if upgrade::ACTS.iter().any(|act| act.name == self.name) => Some(Occasion::NowAndThen),
             (_, 2) if COMMANDS.contains(&self.name) => Some(Occasion::NowAndThen),
             (Family::MySql, 3) if WITH_BOTH_SERVERS.contains(&self.name) => Some(Occasion::EveryRun),
             (Family::MySql, _) => Some(Occasion::NowAndThen),
@@ -113,6 +115,7 @@ const TOPICS: &[&[Act]] = &[
     addresses::ACTS,
     pair::ACTS,
     voter::ACTS,
+    upgrade::ACTS,
 ];
 
 /// A node that was fenced boots again; while this is off, it does so only when the script says so.
@@ -191,8 +194,11 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Act> {
     TOPICS.iter().copied().flatten()
 }
 
-/// The act of this name, written as a test or as a word. Those about packages and gigabytes are played only when they are named.
+/// The act of this name, written as a test or as a word. Those about packages, old builds and gigabytes are played only when they are named.
 pub(crate) fn named(name: &str) -> Option<&'static Act> {
-    let mut acts = all().chain(packages::ACTS).chain([&interrupted::LARGE]);
+    let mut acts = all()
+        .chain(packages::ACTS)
+        .chain(upgrade::WITH_OLD_BUILD)
+        .chain([&interrupted::LARGE]);
     acts.find(|act| act.name == name.replace('_', "-"))
 }

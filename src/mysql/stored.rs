@@ -1,0 +1,101 @@
+//! Stored state as the administrator's commands see it: what is unreadable, and its repair.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::config;
+use super::history::Promotion;
+use super::host::{Host, UnreadableAttribute, fact, unreadable_option};
+use super::node::ClusterState;
+use super::state::{Epoch, format};
+use crate::cluster::configuration::{Configuration, Resource};
+use crate::error::{Error, Result};
+
+const LIMIT: Duration = Duration::from_secs(60);
+
+pub(crate) fn epoch(configuration: &Configuration, resource: &str) -> Result<Option<Epoch>> {
+    let name = fact(resource, "epoch");
+    let Some(text) = configuration.option(&name) else {
+        return Ok(None);
+    };
+    let stored = format::epoch(text).map_err(|defect| unreadable_option(&name, text, &defect))?;
+    Ok(Some(stored.into_epoch()))
+}
+
+pub(crate) fn history(configuration: &Configuration, resource: &str) -> Result<Vec<Promotion>> {
+    let name = fact(resource, "history");
+    let text = configuration.option(&name).unwrap_or("[]");
+    format::list(text).map_err(|defect| unreadable_option(&name, text, &defect))
+}
+
+/// The first cluster option that blocks all promotions.
+pub(crate) fn unreadable(configuration: &Configuration, resource: &str) -> Option<String> {
+    let read = epoch(configuration, resource).and(history(configuration, resource));
+    read.err().map(|error| error.to_string())
+}
+
+/// One step of `baton repair`.
+#[derive(PartialEq, Eq)]
+pub(crate) enum Fix {
+    Record,
+    History,
+    /// This node is the primary.
+    RestoreEpoch,
+    /// There is no primary.
+    ResetEpoch,
+    Attribute(UnreadableAttribute),
+}
+
+/// What this node can repair, each with a description of the problem.
+///
+/// # Errors
+/// When the cluster cannot be queried, or the repair must run on the primary.
+pub(crate) fn plan(resource: &Resource, node: &str) -> Result<Vec<(String, Fix)>> {
+    let (context, config) = config::of(resource, node, LIMIT)?;
+    let host = Host::open(&context, &config, None)?;
+    let mut plan = Vec::new();
+    if let Err(error) = host.check_record() {
+        plan.push((error.to_string(), Fix::Record));
+    }
+    if let Some(error) = host.epoch().err().filter(Error::is_unreadable) {
+        let fix = match host.promoted_node()? {
+            None => Fix::ResetEpoch,
+            Some(primary) if primary == node => Fix::RestoreEpoch,
+            Some(primary) => return Err(Error::State(format!("{error}; first run: baton repair {primary}"))),
+        };
+        plan.push((error.to_string(), fix));
+    }
+    if let Some(error) = host.history().err().filter(Error::is_unreadable) {
+        plan.push((error.to_string(), Fix::History));
+    }
+    // A replica's rows can be repaired while Pacemaker is down.
+    if host.conditions().is_ok() {
+        for attribute in host.unreadable_attributes() {
+            if attribute.node == node {
+                plan.push((attribute.problem.clone(), Fix::Attribute(attribute)));
+            }
+        }
+    }
+    Ok(plan)
+}
+
+/// Returns the file that holds the unreadable content; none if the step is no longer needed.
+///
+/// # Errors
+/// When the cluster or a file cannot be changed.
+pub(crate) fn apply(resource: &Resource, node: &str, fix: &Fix) -> Result<Option<PathBuf>> {
+    // The cluster may have changed while the command waited for confirmation.
+    if !plan(resource, node)?.iter().any(|(_, needed)| needed == fix) {
+        return Ok(None);
+    }
+    let (context, config) = config::of(resource, node, LIMIT)?;
+    let host = Host::open(&context, &config, None)?;
+    let backup = match fix {
+        Fix::Record => host.set_record_aside(),
+        Fix::History => host.reset_history(),
+        Fix::RestoreEpoch => host.restore_epoch(),
+        Fix::ResetEpoch => host.reset_epoch(),
+        Fix::Attribute(attribute) => host.reset_attribute(&attribute.name, &attribute.content),
+    };
+    backup.map(Some)
+}
