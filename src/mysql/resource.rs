@@ -59,6 +59,13 @@ impl Resource<'_> {
         seen.take().map_or_else(|| self.look(), Ok)
     }
 
+    /// Audits the binary log files without asking the server, which may be down or hang.
+    pub(crate) fn audit_files(&self) {
+        if let Err(error) = self.server.audit(&|| Ok(Seen::Absent)) {
+            log::warning(&format!("cannot audit the binary log: {error}"));
+        }
+    }
+
     fn answer(&self, seen: Seen) -> Result<Server> {
         match seen {
             Seen::Running(_, Answer::Server(server)) => Ok(*server),

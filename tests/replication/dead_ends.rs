@@ -4,7 +4,7 @@ use mysql::prelude::Queryable;
 use nix::fcntl::{Flock, FlockArg};
 
 use crate::broken::{stop_at_row, write_logged, write_unlogged};
-use crate::lab::{Lab, N1, N2};
+use crate::lab::{Lab, N1, N2, N3};
 use crate::sql::{either, is_mariadb};
 use crate::support::family::family;
 use crate::support::server::SOON;
@@ -156,4 +156,20 @@ fn a_replica_that_crashed_applies_its_relay_log() {
         lab.promote_replica().expect(0);
     }
     assert_eq!(lab.ids(N2), Vec::from_iter(1..=9));
+}
+
+#[test]
+fn of_two_quarantined_replicas_the_one_with_more_is_promoted() {
+    let lab = Lab::with_tail();
+    lab.sql(N1, "RESET MASTER");
+    lab.kill_primary();
+    lab.set_option("accept-loss", "1");
+    lab.transition()
+        .promote(N3)
+        .report_positions()
+        .try_promote()
+        .expect(1)
+        .says(&["n2 has more"]);
+    lab.accept_loss();
+    assert!(lab.ids(N2).contains(&29));
 }

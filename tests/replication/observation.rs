@@ -233,6 +233,7 @@ fn relay_log(it: &Observer) {
     it.by_sql(N3, "/link/receiver_error", "START REPLICA");
     it.lab.sql(N3, "STOP REPLICA");
     if is_mariadb() {
+        it.by_sql(N3, "/relay_log/marks", "FLUSH SLAVE");
         it.by_sql(N3, "/relay_log/marks", "START SLAVE; STOP SLAVE");
         it.by_sql(N3, "/relay_log/marks", "START ALL SLAVES; STOP SLAVE");
     }

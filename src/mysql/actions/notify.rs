@@ -52,9 +52,7 @@ fn report_position(resource: &Resource<'_>) -> Result<()> {
 fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedPosition, u64)> {
     let seen = resource.server.audit(&|| look(resource))?;
     let record = resource.store.record()?;
-    let is_distrusted = record.quarantined
-        || record.broken_history(epoch).is_some()
-        || record.is_barred_by_skips(resource.config.policy);
+    let is_distrusted = record.is_distrusted(epoch, resource.config.policy);
     let server = match seen {
         Seen::Absent => return Ok((ReportedPosition::NoServer, 0)),
         Seen::Running(_, Answer::Refused(how) | Answer::Silent(how)) => {
@@ -148,10 +146,7 @@ fn replicas_changed(resource: &Resource<'_>) -> Result<()> {
 
 /// A restored old configuration often moves the primary: the epoch must be right before that.
 fn before_demotion(resource: &Resource<'_>) -> Result<()> {
-    // Only the files: the server may hang.
-    if let Err(error) = resource.server.audit(&|| Ok(Seen::Absent)) {
-        log::warning(&format!("cannot audit the binary log: {error}"));
-    }
+    resource.audit_files();
     let record = resource.store.record()?;
     if record.role == Role::Primary
         && let Err(error) = ackers::restore_epoch(resource, &record)

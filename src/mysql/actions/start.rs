@@ -93,6 +93,7 @@ fn before_launch(
             Recovery::Commit
         }
     };
+    resource.audit_files();
     let boot_id = resource.store.boot_id()?;
     resource.remember(|record| {
         // The primary removes a replica from the list when it sees it stop, and must not find it acknowledging again.
@@ -106,7 +107,11 @@ fn before_launch(
             record.damage = damage(&risk, &boot_id);
         }
         record.quarantined |= record.damage == Some(Damage::Tables);
-        record.dropped_tail |= recovery == Recovery::Truncate;
+        if recovery == Recovery::Truncate {
+            record.dropped_tail = true;
+            // Truncation may replace the newest file.
+            record.primary_binlog = None;
+        }
     })?;
     Ok(recovery)
 }

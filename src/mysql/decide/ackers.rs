@@ -89,7 +89,12 @@ pub(crate) enum ListStep {
 pub(crate) fn list_step(now: &Situation<'_>) -> ListStep {
     let waits = now.semi_sync.waits_for();
     let ackers = next_ackers(now);
-    let wanted = match now.stalled {
+    // An ACK from data of an older generation proves nothing, and an older release does not know that.
+    let is_outdated = |node: &String| {
+        let status = now.statuses.get(node);
+        status.is_some_and(|status| status.generation.unwrap_or(0) < now.epoch.generation)
+    };
+    let wanted = match now.stalled || ackers.keys().any(is_outdated) {
         true => 0,
         false => wanted(now.policy, now.instances, now.semi_sync.most, ackers.len()),
     };

@@ -49,6 +49,11 @@ impl Record {
         is_outdated.then_some(Reason::OlderGeneration)
     }
 
+    /// Whether what this node has must not spread to a successor.
+    pub(crate) fn is_distrusted(&self, epoch: Option<&Epoch>, policy: Policy) -> bool {
+        self.quarantined || self.broken_history(epoch).is_some() || self.is_barred_by_skips(policy)
+    }
+
     /// Whether skipped transactions keep this replica from acknowledging, and from being a source for a successor.
     pub(crate) fn is_barred_by_skips(&self, policy: Policy) -> bool {
         self.skipped.is_some() && policy.demands_proof()

@@ -31,6 +31,8 @@ pub(crate) struct Candidacy {
     pub(crate) incompleteness: Option<Reason>,
     /// What this node had received and not executed at that moment: it counts as complete only with that.
     pub(crate) backlog: Option<Position>,
+    /// Where only distrusted nodes are left, which do not fetch from each other: one that has more than this node.
+    pub(crate) better_survivor: Option<String>,
     /// How many instances the clone has.
     pub(crate) instances: Option<usize>,
 }
@@ -50,6 +52,7 @@ impl Candidacy {
             former_serves: false,
             incompleteness: None,
             backlog: None,
+            better_survivor: None,
             instances: None,
         }
     }

@@ -115,12 +115,17 @@ fn forbidden(server: &Server, record: &Record, candidacy: &Candidacy) -> Option<
     if quarantine.is_some() && !(candidacy.loss_accepted && candidacy.is_last()) {
         return quarantine;
     }
+    if let Some(node) = &candidacy.better_survivor {
+        return Some(Reason::BetterSurvivor(node.clone()));
+    }
     server.gtid_problem()
 }
 
 /// Why the reports do not prove that no acknowledged transaction is missing; none: they do.
 pub(super) fn unproven(record: &Record, candidacy: &Candidacy) -> Option<Reason> {
-    if let Some(cause) = &record.skipped {
+    if let Some(cause) = &record.skipped
+        && candidacy.policy.semi_sync
+    {
         return Some(Reason::Skipped(cause.clone()));
     }
     let silent = silent_survivors(candidacy);
@@ -222,8 +227,8 @@ fn catch_up(
 }
 
 fn needs_salvage(server: &Server, record: &Record) -> bool {
-    // After a restart or a reset, the GTIDs do not say what is left in the relay log.
-    let is_unknown = record.gtids_reset || !server.is_attached() && !server.keeps_relay_log;
+    // After a reset, a restart or an interrupted salvage, the GTIDs do not say what is left in the relay log.
+    let is_unknown = record.gtids_reset || record.skipped.is_some() || !server.is_attached() && !server.keeps_relay_log;
     server.link.is_some() && (is_unknown || matches!(execute_received(server), Some(Promotion::Refuse(_))))
 }
 

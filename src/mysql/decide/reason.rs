@@ -127,7 +127,7 @@ pub(crate) enum Reason {
     GtidsReset,
     #[error(
         "quarantined: the primary's GTID history has a break (RESET MASTER, an import that set gtid_purged, or a forced \
-         promotion), so replication cannot bring this node up to date; rebuild it"
+         promotion), so replication cannot bring this node up to date; rebuild it once any import has finished"
     )]
     OlderGeneration,
     /// The primary with which this node was compared is away.
@@ -149,6 +149,8 @@ pub(crate) enum Reason {
     FormerPrimaryServes(String),
     #[error("{} did not report what they have: this node may lack acknowledged transactions", .nodes.join(", "))]
     NoReport { nodes: Vec<String> },
+    #[error("{0} has more transactions than this node and is promoted instead; to prevent that: baton pause {0}")]
+    BetterSurvivor(String),
     #[error("this node still executes what it received, up to {0}; the promotion follows by itself")]
     StillExecuting(Position),
     #[error("this node cannot reach {source_node}, which has transactions that it needs{how}")]

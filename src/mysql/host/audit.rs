@@ -116,10 +116,10 @@ impl Host<'_> {
         // Nothing since `start` was purged, so every newer transaction must be in the binary log.
         if !earlier.logged.reaches(&server.purged) {
             let cause = "gtid_purged was set";
-            if earlier.source.is_some() {
-                self.note_skipped(cause)?;
-            } else if !record.has_followed() {
+            if !record.has_followed() {
                 self.note_break(record, cause)?;
+            } else if earlier.source.is_some() {
+                self.note_skipped(cause)?;
             }
         } else if may_have_skipped(earlier, now) {
             match self.logged_since(start, server) {

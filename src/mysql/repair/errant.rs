@@ -13,7 +13,7 @@ use crate::mysql::gtid::Position;
 use crate::mysql::host::locks::Guarded;
 use crate::mysql::node::Store;
 use crate::mysql::server::{connect, log_events, log_files, tables};
-use crate::mysql::state::{Thread, Transaction};
+use crate::mysql::state::{Server, Thread, Transaction};
 
 /// How long the applier may take to stop, and the server to delete its binary log.
 const PATIENCE: Duration = Duration::from_secs(50);
@@ -32,12 +32,7 @@ impl Replica {
         let Some(clean) = without_errant(&server, &self.host()?.record()?) else {
             return Ok(None);
         };
-        // A replica whose applier works can be promoted as it is. A reset could cost it the proof of what it received.
-        if server
-            .link
-            .as_ref()
-            .is_some_and(|link| link.receiver == Thread::Connecting && link.applier == Thread::Running)
-        {
+        if reset_costs_proof(&server) {
             return Ok(None);
         }
         let own = server.own_transactions();
@@ -74,13 +69,16 @@ impl Replica {
     pub(crate) fn remove_errant(&self, errant: &Errant) -> Result<Option<String>> {
         let host = self.host()?;
         let _locks = (host.lock(Guarded::Role)?, host.lock(Guarded::Positions)?);
-        if without_errant(&self.observe()?, &host.record()?).is_none() {
+        let server = self.observe()?;
+        if reset_costs_proof(&server) || without_errant(&server, &host.record()?).is_none() {
             return Ok(None);
         }
         let mut rescue = Rescue::new(connect::local_connection(&self.config, PATIENCE)?)?;
         rescue.stop_applier()?;
-        let kept = self.restart_binlog(&mut rescue, errant);
-        self.start_applier().and(kept)
+        let kept = self.restart_binlog(&mut rescue, errant)?;
+        // Not after an error: without its position, the applier would replay old transactions.
+        self.start_applier()?;
+        Ok(kept)
     }
 
     fn restart_binlog(&self, rescue: &mut Rescue, errant: &Errant) -> Result<Option<String>> {
@@ -97,4 +95,15 @@ impl Replica {
         host.forget_sample()?;
         Ok(Some(kept))
     }
+}
+
+/// MySQL counts any RESET as a possible deletion of the relay log, which only a primary can make up for. Its applier does not
+/// stop at errant transactions, so the node can be promoted with them.
+fn reset_costs_proof(server: &Server) -> bool {
+    let is_mysql = !server.server_uuid.is_empty();
+    is_mysql
+        && server
+            .link
+            .as_ref()
+            .is_some_and(|link| link.receiver == Thread::Connecting)
 }

@@ -171,8 +171,11 @@ fn step(
 
 /// Whether too few ackers have what this primary committed, for example because a replica outside the cluster acknowledges.
 fn is_undelivered(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> bool {
-    let committed = server.gtids.resume_position();
-    behind(resource, epoch, &committed) + epoch.required > epoch.ackers.len()
+    // MariaDB's position includes commits that still wait for their ACK.
+    let none_waits = |server: &Server| server.semi_sync.waiting == 0;
+    none_waits(server)
+        && behind(resource, epoch, &server.gtids.resume_position()) + epoch.required > epoch.ackers.len()
+        && resource.observe().is_ok_and(|later| none_waits(&later))
 }
 
 /// How many ackers have not received what the primary had a moment ago. One that cannot be asked may acknowledge all the same.

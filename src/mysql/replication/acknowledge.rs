@@ -124,7 +124,7 @@ pub(crate) fn note_completion(resource: &Resource<'_>, server: &Server, epoch: &
 
 /// Before the server is stopped: stops the receiver, and waits until everything received is executed.
 pub(crate) fn complete(resource: &Resource<'_>) -> Result<()> {
-    let server = resource.observe()?;
+    let server = resource.observe_audited()?;
     let Some(epoch) = resource.cluster.epoch()? else {
         return Ok(());
     };

@@ -10,7 +10,7 @@ use crate::mysql::decide::completeness::{incompleteness, report_for};
 use crate::mysql::decide::monitor::Prospect;
 use crate::mysql::decide::promote::{Promotion, next_step};
 use crate::mysql::resource::Resource;
-use crate::mysql::state::{Epoch, PositionReport, Request, Server};
+use crate::mysql::state::{Epoch, PositionReport, ReportedPosition, Request, Server};
 
 /// How long a report may take to arrive after every survivor has sent it.
 const REPORTS: Duration = Duration::from_secs(3);
@@ -72,9 +72,15 @@ fn comparison(
     let record = resource.store.record()?;
     let ended = epoch.as_ref().map_or(0, |epoch| epoch.number);
     let incompleteness = |epoch: &Epoch| incompleteness(server, &record, epoch, own_name);
+    let loss_accepted = resource.cluster.accepted_loss()? == Some(ended);
+    let mut better_survivor = None;
+    if loss_accepted && record.is_distrusted(epoch.as_ref(), resource.config.policy) {
+        better_survivor = survivor_with_more(resource, server, record.generation, &reports)?;
+    }
     Ok(Candidacy {
+        better_survivor,
         own_name: own_name.to_owned(),
-        loss_accepted: resource.cluster.accepted_loss()? == Some(ended),
+        loss_accepted,
         incompleteness: epoch.as_ref().and_then(incompleteness),
         instances: resource.context.instances,
         epoch,
@@ -82,6 +88,33 @@ fn comparison(
         reports,
         ..Candidacy::alone(resource.config.policy)
     })
+}
+
+/// A distrusted survivor of a later generation, or one that has received everything that this server has, and more.
+fn survivor_with_more(
+    resource: &Resource<'_>,
+    server: &Server,
+    generation: u64,
+    reports: &[(String, PositionReport)],
+) -> Result<Option<String>> {
+    let statuses = resource.cluster.acker_statuses()?;
+    let has_all = |one: &Server, other: &Server| {
+        one.gtids.has_received(&other.gtids.applied()) && one.gtids.has_received(&other.gtids.pending())
+    };
+    for (node, _) in reports
+        .iter()
+        .filter(|(_, report)| report.position == ReportedPosition::Quarantined)
+    {
+        let Ok(theirs) = resource.cluster.ask(node, ASK) else {
+            continue;
+        };
+        let their_generation = statuses.get(node).and_then(|status| status.generation).unwrap_or(0);
+        let is_ahead = has_all(&theirs, server) && !has_all(server, &theirs);
+        if their_generation > generation || their_generation == generation && is_ahead {
+            return Ok(Some(node.clone()));
+        }
+    }
+    Ok(None)
 }
 
 /// The reports of all survivors. Pacemaker notifies no node in maintenance: its server is asked instead.

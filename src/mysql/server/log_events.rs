@@ -106,8 +106,9 @@ impl Reader {
     fn event(&mut self) -> io::Result<Option<Event>> {
         let Some(header) = self.header()? else { return Ok(None) };
         let length = header.length() as usize;
+        // A power failure may leave zeros at the end.
         if length < HEADER {
-            return Err(io::Error::other(format!("damaged event at offset {}", self.offset)));
+            return Ok(None);
         }
         let bytes = self.peek(length.min(PREFIX))?;
         self.advance(header.length())?;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::{log_events, log_files};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::mysql::dialect::Family;
 use crate::mysql::dialect::logs::Place;
 use crate::mysql::dialect::rescue::Rescue;
@@ -51,6 +51,12 @@ impl Salvage<'_> {
     fn drain_skipping(&mut self) -> Result<()> {
         let mut last = None;
         while let Some(error) = self.drain()? {
+            if error.may_pass() {
+                return Err(Error::State(format!(
+                    "the applier stopped at error {}, which is retried: {}",
+                    error.code, error.text
+                )));
+            }
             let position = self.database.observe()?.gtids.applied();
             log::error(&format!(
                 "cannot apply the transaction after {position}: error {}: {}",

@@ -22,12 +22,13 @@ const REPLICA_STATUS: &str = "SHOW SLAVE STATUS";
 /// connection the receiver is shown as Connect. An account without PROCESS sees none.
 const THREADS: &str = "SELECT ID AS id, COMMAND AS command FROM information_schema.PROCESSLIST \
     WHERE USER = 'system user' AND COMMAND IN ('Connect', 'Slave_IO', 'Slave_SQL')";
-/// When the server was started, and how many statements since may have deleted the relay log. No row if a counter is missing.
+/// When the server was started, and how many statements since may have deleted the relay log. FLUSH SLAVE is an old
+/// name of RESET SLAVE. No row if a counter is missing.
 const DELETIONS: &str = "SELECT CAST(UNIX_TIMESTAMP() - SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS UNSIGNED) \
     AS since, CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', 0, VARIABLE_VALUE)) AS UNSIGNED) AS deletions, \
     (SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE = 'Killing slave') AS stopping \
     FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME IN \
-    ('UPTIME', 'COM_START_SLAVE', 'COM_START_ALL_SLAVES', 'COM_CHANGE_MASTER', 'COM_RESET') HAVING COUNT(*) = 5";
+    ('UPTIME', 'COM_START_SLAVE', 'COM_START_ALL_SLAVES', 'COM_CHANGE_MASTER', 'COM_RESET', 'COM_FLUSH') HAVING COUNT(*) = 6";
 /// Greater than every id of a thread.
 const FIRST_DELETION: u64 = 1 << 48;
 
