@@ -78,8 +78,8 @@ fn disturb(lab: &Lab, statements: &str, node: usize, backlog: Backlog) -> BTreeS
         }
         commits.push((id, commit));
     }
-    // A primary that stops waiting for ACKs is only noticed by its next monitor: see docs/guarantees.md.
-    if statements.contains("rpl_semi_sync") {
+    // These leave no trace after a crash, so they need one monitor: see docs/guarantees.md.
+    if statements.contains("rpl_semi_sync") || statements.contains("GLOBAL server_id") {
         lab.monitor(N1);
     }
     lab.kill_primary();

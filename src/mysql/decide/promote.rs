@@ -61,15 +61,20 @@ pub(crate) fn next_step(
     if let Some(reason) = forbidden(server, record, candidacy) {
         return Promotion::Refuse(reason);
     }
-    if candidacy.loss_accepted && needs_salvage(server, record) {
+    if candidacy.loss_accepted && needs_salvage(server, record, candidacy) {
         return Promotion::Salvage;
     }
-    if let Some(step) = execute_received(server) {
-        return step;
-    }
     let mut unproven = unproven(record, candidacy);
-    if let Some(reason) = unproven.clone().filter(|_| candidacy.must_be_proven()) {
-        return Promotion::Refuse(reason);
+    let refusal = if candidacy.must_be_proven() {
+        unproven.clone()
+    } else {
+        None
+    };
+    match (execute_received(server), refusal) {
+        // Waiting would not change the answer, and never ends if the backlog was deleted.
+        (None | Some(Promotion::Wait { .. }), Some(reason)) => return Promotion::Refuse(reason),
+        (Some(step), _) => return step,
+        (None, None) => {}
     }
     if let Some(step) = catch_up(server, source_node, candidacy, &candidacy.involved_survivors()) {
         return step;
@@ -226,9 +231,12 @@ fn catch_up(
     }
 }
 
-fn needs_salvage(server: &Server, record: &Record) -> bool {
+fn needs_salvage(server: &Server, record: &Record, candidacy: &Candidacy) -> bool {
     // After a reset, a restart or an interrupted salvage, the GTIDs do not say what is left in the relay log.
-    let is_unknown = record.gtids_reset || record.skipped.is_some() || !server.is_attached() && !server.keeps_relay_log;
+    let is_unknown = record.gtids_reset
+        || record.skipped.is_some()
+        || candidacy.incompleteness.is_some() && !server.gtids.pending().is_empty()
+        || !server.is_attached() && !server.keeps_relay_log;
     server.link.is_some() && (is_unknown || matches!(execute_received(server), Some(Promotion::Refuse(_))))
 }
 

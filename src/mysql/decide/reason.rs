@@ -126,7 +126,7 @@ pub(crate) enum Reason {
     )]
     GtidsReset,
     #[error(
-        "quarantined: the primary's GTID history has a break (RESET MASTER, an import that set gtid_purged, or a forced \
+        "quarantined: the primary's GTID history has a break (such as RESET MASTER, an import that set gtid_purged, or a forced \
          promotion), so replication cannot bring this node up to date; rebuild it once any import has finished"
     )]
     OlderGeneration,

@@ -107,6 +107,10 @@ impl Host<'_> {
             let (from, to) = (&earlier.executed, &now.executed);
             return self.note_break(record, &format!("the GTID position went back from '{from}' to '{to}'"));
         }
+        // A receiver acknowledges and discards events with its own server ID. The IDs are only compared when it connects.
+        if server.skips_own_transactions && earlier.server_id != now.server_id {
+            return self.note_unreplicated(earlier, record, "server_id was changed");
+        }
         let Some(start) = &earlier.binlog_end else {
             return Ok(());
         };
@@ -115,12 +119,7 @@ impl Host<'_> {
         }
         // Nothing since `start` was purged, so every newer transaction must be in the binary log.
         if !earlier.logged.reaches(&server.purged) {
-            let cause = "gtid_purged was set";
-            if !record.has_followed() {
-                self.note_break(record, cause)?;
-            } else if earlier.source.is_some() {
-                self.note_skipped(cause)?;
-            }
+            self.note_unreplicated(earlier, record, "gtid_purged was set")?;
         } else if may_have_skipped(earlier, now) {
             match self.logged_since(start, server) {
                 Ok(logged) if count_skipped(&earlier.logged, &now.executed, &logged, server.server_id) == 0 => {}
@@ -131,6 +130,17 @@ impl Host<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Transactions bypassed replication: from the primary to every replica, or to this replica alone.
+    fn note_unreplicated(&self, earlier: &Sample, record: &Record, cause: &str) -> Result<()> {
+        if !record.has_followed() {
+            self.note_break(record, cause)
+        } else if earlier.source.is_some() {
+            self.note_skipped(cause)
+        } else {
+            Ok(())
+        }
     }
 
     fn logged_since(&self, start: &LogEnd, server: &Server) -> Result<Vec<Transaction>> {

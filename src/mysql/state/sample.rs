@@ -40,6 +40,7 @@ pub(crate) struct Transaction {
 pub(crate) struct Sample {
     /// The server process. Crash recovery may legitimately change positions.
     pub(crate) pid: i32,
+    pub(crate) server_id: u32,
     /// Read before the positions, so every transaction beyond `logged` comes after it.
     pub(crate) binlog_end: Option<LogEnd>,
     pub(crate) executed: Position,
@@ -64,6 +65,7 @@ impl Sample {
         };
         Sample {
             pid,
+            server_id: server.server_id,
             binlog_end,
             // A MariaDB replica's position does not depend on its own binary log.
             executed: if record.has_followed() {
