@@ -37,7 +37,7 @@ pub(super) fn take(
     for program in ["mbstream", "mariadb-backup"] {
         Command::new(program).args(["--help"]).run(Deadline::after(ANSWER))?;
     }
-    let listener = Listener::open()?;
+    let mut listener = Listener::open()?;
     let request = Request {
         from: from.to_owned(),
         fingerprint: listener.fingerprint.to_string(),
@@ -46,7 +46,7 @@ pub(super) fn take(
     let text = serde_json::to_string(&request).map_err(|error| Error::State(error.to_string()))?;
     let name = attribute(&context.instance);
     cluster.set_private(&name, &text)?;
-    let stream = accept(&listener, from, &proof, call);
+    let stream = accept(&mut listener, from, &proof, call);
     // Nobody else may begin now.
     drop(listener);
     cluster.delete_private(&name)?;
@@ -93,14 +93,15 @@ fn unpack(config: &Config, target: &Path) -> Result<Command> {
 
 /// The connection of the node that was asked, and how many bytes it will send.
 fn accept(
-    listener: &Listener,
+    listener: &mut Listener<u64>,
     from: &str,
     proof: &Hmac<Sha256>,
     call: &dyn Fn() -> Result<()>,
 ) -> Result<(Accepted, u64)> {
     for _ in 0..CALLS {
         call()?;
-        if let Some(found) = listener.accept(Deadline::after(ANSWER), SILENCE, |stream| greet(stream, proof)) {
+        let proof = proof.clone();
+        if let Some(found) = listener.accept(Deadline::after(ANSWER), SILENCE, move |stream| greet(stream, &proof)) {
             return Ok(found);
         }
     }

@@ -3,7 +3,7 @@
 //! A token is the fingerprint of the certificate with which `baton setup` listens, and a secret that lets one machine in, once. It is
 //! read from stdin: everybody on a machine can see arguments. Each message is a line of JSON.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
@@ -66,7 +66,7 @@ impl Drop for Joined {
 
 /// Prints a command for each of these machines, and waits until all have joined.
 pub(super) fn invite(names: &[String], own_name: &str) -> Result<Vec<Node>> {
-    let (listener, program) = (Listener::open()?, node::own_digest()?);
+    let (mut listener, program) = (Listener::open()?, node::own_digest()?);
     let fingerprint = listener.fingerprint.to_string().replace(':', "");
     let mut awaited = Vec::new();
     for name in names {
@@ -108,21 +108,23 @@ pub(super) fn invite(names: &[String], own_name: &str) -> Result<Vec<Node>> {
 /// `host`: where `baton setup` waits.
 pub(in crate::operator) fn join(host: &str) -> Result<Health> {
     let (fingerprint, secret) = token()?;
-    let mut stream = BufReader::new(meeting::connect(host, fingerprint, SILENCE)?);
     let here = Node::here(&clock::host_name());
     let greeting = Greeting {
         name: here.name.clone(),
         secret,
         program: node::own_digest()?,
     };
-    let stale = |_| {
-        Error::State(format!(
-            "the `baton setup` that waits on {host} has not printed this token"
-        ))
+    let mut stream = match meeting::connect(host, fingerprint, SILENCE) {
+        Err(Error::Os { source, .. }) if source.kind() == ErrorKind::InvalidData => {
+            return Err(Error::State(format!(
+                "the `baton setup` that waits on {host} has not printed this token"
+            )));
+        }
+        connected => BufReader::new(connected?),
     };
-    send(stream.get_mut(), &greeting).map_err(stale)?;
-    screen::say(&format!("Connected to {host}. Go on there, and leave this running."));
     let lost = |_| Error::State(format!("`baton setup` on {host} was interrupted: repeat it there"));
+    send(stream.get_mut(), &greeting).map_err(lost)?;
+    screen::say(&format!("Connected to {host}. Go on there, and leave this running."));
     loop {
         let answer = match receive(&mut stream).map_err(lost)? {
             Order::Task(task, limit) => here.carry_out(task, limit),
