@@ -30,18 +30,20 @@ const VARIABLES: [&str; 2] = ["SSH_AUTH_SOCK", "TERM"];
 const NO_CONNECTION: i32 = 255;
 
 /// `baton` on another node, and as somebody would type it there.
-fn there(node: &str, arguments: &[&str], options: &[&str]) -> (Command, String) {
-    let typed = format!("baton {}", arguments.join(" "));
-    (ssh(node, &typed, options), typed)
+fn there(node: &str, arguments: &[&str], options: &[&str]) -> Result<(Command, String)> {
+    let quoted = shlex::try_join(arguments.iter().copied());
+    let quoted = quoted.map_err(|error| Error::State(format!("cannot pass the arguments to {node}: {error}")))?;
+    let typed = format!("baton {quoted}");
+    Ok((ssh(node, &typed, options), typed))
 }
 
-/// A command line for the shell of another node. It never has a word that came from outside.
+/// Runs a command line in the shell of another node. The caller must quote every word that is not a constant.
 pub(super) fn ssh(node: &str, typed: &str, options: &[&str]) -> Command {
     let env = Env::from_process();
     let ssh = Command::new("ssh")
         .args(OPTIONS)
         .args(options.iter().copied())
-        .args([node, typed]);
+        .args(["--", node, typed]);
     let given = VARIABLES.into_iter().filter_map(|name| Some((name, env.get(name)?)));
     given.fold(ssh, |ssh, (name, value)| ssh.variable(name, value))
 }
@@ -55,7 +57,7 @@ fn failed(node: &str, why: &str, typed: &str) -> Error {
 /// # Errors
 /// When this node may not log in there; the message has the command to type on that node.
 pub(crate) fn baton(node: &str, arguments: &[&str], limit: Duration) -> Result<String> {
-    let (ssh, typed) = there(node, arguments, &[]);
+    let (ssh, typed) = there(node, arguments, &[])?;
     let output = ssh
         .run(Deadline::after(limit))
         .map_err(|error| failed(node, &error.to_string(), &typed))?;
@@ -90,7 +92,7 @@ pub(super) fn ask_others<T: DeserializeOwned + Send>(
 /// # Errors
 /// Like [`baton`].
 pub(super) fn interactive(node: &str, arguments: &[&str]) -> Result<Health> {
-    let (ssh, typed) = there(node, arguments, &["-t"]);
+    let (ssh, typed) = there(node, arguments, &["-t"])?;
     let status = ssh
         .run_here()
         .map_err(|error| failed(node, &error.to_string(), &typed))?;
@@ -100,5 +102,19 @@ pub(super) fn interactive(node: &str, arguments: &[&str]) -> Result<Health> {
         Some(2) => Ok(Health::Critical),
         Some(NO_CONNECTION) | None => Err(failed(node, "it was refused, or broke off", &typed)),
         Some(_) => Ok(Health::Unknown),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shell_passes_every_argument_on_unchanged() {
+        let arguments = ["--from", "n1; echo more", "$(echo a) `echo b`", "it's", "*", "", "a\nb"];
+        let (_, typed) = there("n2", &arguments, &[]).unwrap();
+        let shell = Command::new("sh").args(["-c", &format!("baton() {{ printf '%s|' \"$@\"; }}; {typed}")]);
+        let received = shell.output(Deadline::after(Duration::from_secs(60))).unwrap();
+        assert_eq!(received, arguments.join("|") + "|");
     }
 }
