@@ -9,6 +9,8 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
+#[path = "bare/data.rs"]
+mod data;
 #[path = "bare/existing.rs"]
 mod existing;
 #[path = "bare/hindered.rs"]
@@ -170,12 +172,17 @@ fn setup(count: usize) -> String {
     )
 }
 
+/// n2 is a replica with a table of its own; a third node is a fresh installation.
 fn become_a_cluster(count: usize, flavour: &str) {
     let nodes = Nodes::start(count, flavour);
-    nodes.start_client();
+    let client = if flavour == "sid" { "mysql" } else { "mariadb" };
+    data::start_replica_with_own_table(&nodes, client);
     let setup = setup(count).replace(" --without-drill", "");
+    data::check_dry_run(&nodes, &setup);
     let began = Instant::now();
     let told = nodes.type_there(&setup);
+    let (confirmation, _) = told.split_once("Packages and settings").unwrap();
+    assert!(words(confirmation).contains(data::ANNOUNCEMENT), "{told}");
     for words in ["n2 was off after", "n2 is primary: writes", "n1 is primary: writes"] {
         assert!(told.contains(words), "{told}");
     }
@@ -187,11 +194,11 @@ fn become_a_cluster(count: usize, flavour: &str) {
     // Everything is done already.
     let again = nodes.type_there(&setup);
     assert!(again.contains("n1 is primary already"), "{again}");
-    let client = if flavour == "sid" { "mysql" } else { "mariadb" };
     for node in ["n1", "n2"] {
         nodes.sh(node, &format!("systemctl start {client}")).expect(4);
     }
     a_failover_loses_nothing(&nodes, client);
+    data::check_own_table_is_kept(&nodes, client, "before-setup-*");
 }
 
 /// n1 is primary.

@@ -159,6 +159,15 @@ pub(crate) fn await_data(resource: &Resource, own_name: &str) -> Result<()> {
     files::run(&config::of(resource, own_name, ASK)?.1, files::AWAIT)
 }
 
+/// Whether a server can be started on this node's data: it exists, and no rebuild or setup has left it incomplete.
+///
+/// # Errors
+/// When the resource's parameters are not valid.
+pub(crate) fn has_complete_data(resource: &Resource, own_name: &str) -> Result<bool> {
+    let datadir = config::of(resource, own_name, ASK)?.1.datadir;
+    Ok(datadir.join("mysql").is_dir() && files::check_whole(&datadir).is_ok())
+}
+
 /// Makes [`CERTIFICATE`], unless it is there. Root owns it, and the server may read it.
 ///
 /// # Errors

@@ -3,6 +3,7 @@
 mod configured;
 mod doctor;
 mod explain;
+mod fence_options;
 mod generate;
 mod history;
 mod loss;
@@ -197,23 +198,24 @@ fn at_once<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<
 /// Runs the command that these arguments name.
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     let words = std::iter::once("baton").chain(arguments.iter().map(String::as_str));
+    let redact = |message: String| fence_options::redact_arguments(&message, arguments);
     let health = match Arguments::try_parse_from(words) {
         Ok(arguments) => run(&arguments).unwrap_or_else(|error| {
-            eprintln!("baton: {}", screen::printable(&error.to_string()));
+            eprintln!("baton: {}", screen::printable(&redact(error.to_string())));
             if site::has_changed() {
                 Health::Critical
             } else {
                 Health::Unknown
             }
         }),
+        Err(error) if error.use_stderr() => {
+            eprint!("{}", redact(error.to_string()));
+            Health::Unknown
+        }
         // Help and version are an answer, and go to stdout.
-        Err(error) => {
-            let _ = error.print();
-            if error.use_stderr() {
-                Health::Unknown
-            } else {
-                Health::Fine
-            }
+        Err(answer) => {
+            let _ = answer.print();
+            Health::Fine
         }
     };
     ExitCode::from(health as u8)

@@ -7,7 +7,7 @@ use super::screen::{self, Bar, confirm};
 use super::site::Site;
 use super::{Answer, Health, remote};
 use crate::error::{Error, Result, seconds};
-use crate::mysql::copy;
+use crate::mysql::copy::{self, OldData};
 use crate::mysql::overview::{Cure, Member, Overview, Position};
 
 /// How long the rest of a pause may keep Pacemaker busy.
@@ -19,7 +19,7 @@ pub(super) struct Options {
     /// The node that has the data; a replica if none is named
     #[arg(long, value_name = "NODE")]
     from: Option<String>,
-    /// Delete the old data first, although there may be room for both
+    /// DELETE the current data of the node instead of keeping it, including any that no other node has
     #[arg(long)]
     discard_old: bool,
     /// Do not ask
@@ -28,21 +28,31 @@ pub(super) struct Options {
     /// By an agent with `on_divergence=rebuild`, for its own node
     #[arg(long, hide = true)]
     unasked: bool,
-    /// By `baton setup`, which has judged the old data before
-    #[arg(long, hide = true)]
-    judged: bool,
+    /// By `baton setup`, which has checked the disk space
+    #[arg(long, hide = true, alias = "judged")]
+    for_setup: bool,
 }
 
 impl Options {
-    /// For somebody who has agreed to more than this. `judged`: also to it that the old data go.
-    pub(super) fn agreed(node: &str, from: &str, judged: bool) -> Options {
+    /// The rebuild that is part of a confirmed `baton setup`.
+    pub(super) fn for_setup(node: &str, from: &str, discard_old: bool) -> Options {
         Options {
             node: node.to_owned(),
             from: Some(from.to_owned()),
-            discard_old: false,
+            discard_old,
             yes: true,
             unasked: false,
-            judged,
+            for_setup: true,
+        }
+    }
+
+    fn old_data(&self) -> OldData {
+        if self.discard_old {
+            OldData::Discard
+        } else if self.for_setup {
+            OldData::KeepForSetup
+        } else {
+            OldData::Keep
         }
     }
 }
@@ -61,8 +71,6 @@ pub(super) fn run(site: &mut Site, options: &Options) -> Result<Health> {
 /// What a rebuild would do.
 struct Plan {
     from: String,
-    /// There is room for the old data until the new ones replicate.
-    keeps: bool,
     /// Up to where only this node has transactions.
     own: Option<Position>,
     /// Whether both servers could be asked for that.
@@ -72,7 +80,7 @@ struct Plan {
 impl Plan {
     /// Whether what was said of `other` is true of this one.
     fn is_as(&self, other: &Plan) -> bool {
-        let facts = |plan: &Plan| (plan.keeps, plan.own.is_some(), plan.is_known);
+        let facts = |plan: &Plan| (plan.own.is_some(), plan.is_known);
         self.from == other.from && facts(self) == facts(other)
     }
 }
@@ -80,12 +88,15 @@ impl Plan {
 fn rebuild(site: &mut Site, options: &Options) -> Result<Health> {
     let node = options.node.as_str();
     site.require(node)?;
+    if let Some(from) = &options.from {
+        site.require(from)?;
+    }
     if node != site.own_name {
         let mut arguments = vec!["rebuild", node, "--resource", &site.resource.id];
         arguments.extend(options.from.iter().flat_map(|from| ["--from", from]));
         arguments.extend(options.discard_old.then_some("--discard-old"));
         arguments.extend(options.yes.then_some("--yes"));
-        arguments.extend(options.judged.then_some("--judged"));
+        arguments.extend(options.for_setup.then_some("--for-setup"));
         return remote::interactive(node, &arguments);
     }
     if options.unasked {
@@ -96,7 +107,7 @@ fn rebuild(site: &mut Site, options: &Options) -> Result<Health> {
         Answer::Yes(plan) => plan,
         Answer::No(reason) => return refuse(&reason),
     };
-    describe(node, &told);
+    describe(node, &told, options.old_data());
     site.name_others(&[node.to_owned()]);
     if !confirm("Go on?", options.yes)? {
         return Ok(Health::Degraded);
@@ -108,7 +119,7 @@ fn rebuild(site: &mut Site, options: &Options) -> Result<Health> {
         _ => return refuse("The cluster has changed meanwhile: look at it again."),
     };
     pause_now(site, node)?;
-    if let Err(error) = fetch(site, node, &plan.from, plan.keeps) {
+    if let Err(error) = fetch(site, node, &plan.from, options.old_data()) {
         let next = match copy::is_whole(&site.resource, node) {
             true => format!("{node} is paused, and its old data are as they were: baton resume {node}"),
             false => format!("{node} stays paused and is not promoted. Repeat it: baton rebuild {node}"),
@@ -119,13 +130,21 @@ fn rebuild(site: &mut Site, options: &Options) -> Result<Health> {
     // Somebody may have tried to start the server meanwhile.
     site.refresh()?;
     let health = resume(site, node)?;
-    let is_judged = options.judged || plan.is_known && plan.own.is_none();
-    if health == Health::Fine && !options.unasked && is_judged {
-        copy::forget_old(&site.resource, node)?;
-    } else if copy::has_old(&site.resource, node)? {
-        screen::say("Old data are in .baton in the data directory, until you delete them.");
-    }
+    list_kept(site, node)?;
     Ok(health)
+}
+
+fn list_kept(site: &Site, node: &str) -> Result<()> {
+    let kept = copy::kept(&site.resource, node)?;
+    if !kept.is_empty() {
+        screen::say(&format!(
+            "Previous data is kept on {node}. Delete it when you no longer need it:"
+        ));
+    }
+    for directory in kept {
+        screen::say(&format!("    {}", directory.display()));
+    }
+    Ok(())
 }
 
 /// Decides where the data come from, or why they cannot.
@@ -143,15 +162,16 @@ fn plan(site: &Site, options: &Options) -> Result<Answer<Plan>> {
     if let Some(reason) = copy::obstacle(&site.resource, node)? {
         return no(&format!("{reason}."));
     }
-    let (keeps, old) = (
-        !options.discard_old && copy::has_room(&site.resource, node)?,
-        copy::has_old(&site.resource, node)?,
-    );
-    if old && !keeps && !options.discard_old {
-        return no("What an earlier rebuild kept takes the room: look at .baton in the data directory, and delete it.");
+    if options.old_data() == OldData::Keep && !copy::has_room(&site.resource, node)? {
+        list_kept(site, node)?;
+        return no(&format!(
+            "{node} has too little disk space to keep its current data beside the copy. Free up space, or DELETE that data, \
+             including any that no other node has: baton rebuild {node} --discard-old."
+        ));
     }
+    let old = copy::has_old(&site.resource, node)?;
     if options.unasked
-        && let Some(reason) = hindrance(site, &overview, node, keeps, old)
+        && let Some(reason) = hindrance(site, &overview, node, old)
     {
         return no(&reason);
     }
@@ -165,29 +185,28 @@ fn plan(site: &Site, options: &Options) -> Result<Answer<Plan>> {
     let both = both.filter(|_| copy::is_whole(&site.resource, node));
     Ok(Answer::Yes(Plan {
         from,
-        keeps,
         own: both.and_then(|(member, primary)| Overview::surplus(member, primary)),
         is_known: both.is_some(),
     }))
 }
 
-fn describe(node: &str, plan: &Plan) {
-    let from = &plan.from;
-    screen::say_wrapped(
-        "",
-        &format!("The data of {node} are replaced by a copy of those of {from}, which goes on meanwhile."),
-    );
-    screen::say(match plan.keeps {
-        true => "The old data are kept until the new ones replicate.",
-        false => "The old data are DELETED first, with all that an earlier rebuild kept.",
+fn describe(node: &str, plan: &Plan, old: OldData) {
+    let say = |text: &str| screen::say_wrapped("", text);
+    say(&format!(
+        "The data of {node} is replaced by a copy from {}, which stays online.",
+        plan.from
+    ));
+    say(match old {
+        OldData::Keep => "The current data is kept in .baton/old in the data directory.",
+        OldData::KeepForSetup => "The current data is kept in .baton/before-setup-* in the data directory.",
+        OldData::Discard => "The current data is DELETED first. Anything that only this node has is LOST.",
     });
     if let Some(position) = &plan.own {
-        let then = if plan.keeps {
-            "its old data stay in .baton/old in the data directory, until you delete them"
-        } else {
-            "they are LOST by that"
-        };
-        screen::say_wrapped("", &format!("Only {node} has transactions up to {position}: {then}."));
+        say(&format!("Only {node} has the transactions up to {position}."));
+    } else if !plan.is_known && old == OldData::Discard {
+        say(&format!(
+            "{node} could not be compared with the primary: it may have errant transactions."
+        ));
     }
 }
 
@@ -197,7 +216,7 @@ fn refuse(reason: &str) -> Result<Health> {
 }
 
 /// Why an administrator has to look before this node gets new data. `old`: data are kept there since the last time.
-fn hindrance(site: &Site, overview: &Overview, node: &str, keeps: bool, old: bool) -> Option<String> {
+fn hindrance(site: &Site, overview: &Overview, node: &str, old: bool) -> Option<String> {
     let others = || overview.members.iter().filter(|member| member.node != node);
     // One at a time: of several nodes that need it, the first one.
     let needs_it = |member: &&Member| {
@@ -211,15 +230,12 @@ fn hindrance(site: &Site, overview: &Overview, node: &str, keeps: bool, old: boo
     if let Some(other) = first.or(paused) {
         return Some(format!("{} comes first.", other.node));
     }
-    if old {
-        return Some(
-            "What only this node had is still in .baton in the data directory: look at it, and delete it.".to_owned(),
-        );
-    }
-    (!keeps).then(|| "There is no room to keep what only this node has.".to_owned())
+    old.then(|| {
+        "Data from an earlier rebuild is still in .baton in the data directory: check it, then delete it.".to_owned()
+    })
 }
 
-fn fetch(site: &Site, node: &str, from: &str, keeps: bool) -> Result<()> {
+fn fetch(site: &Site, node: &str, from: &str, old: OldData) -> Result<()> {
     let began = Instant::now();
     let mut bar = Bar::new(&format!("{from} -> {node}"));
     // A probe: the agent of that node looks for what is asked of it.
@@ -232,7 +248,7 @@ fn fetch(site: &Site, node: &str, from: &str, keeps: bool) -> Result<()> {
         )
     };
     let mut tell = |progress: copy::Progress| bar.show(progress.done, progress.total);
-    let copied = copy::replace(&site.resource, node, from, keeps, &call, &mut tell);
+    let copied = copy::replace(&site.resource, node, from, old, &call, &mut tell);
     bar.close();
     copied?;
     screen::say(&format!(
@@ -244,9 +260,6 @@ fn fetch(site: &Site, node: &str, from: &str, keeps: bool) -> Result<()> {
 
 /// A replica that works, or else the primary.
 fn source(site: &Site, overview: &Overview, node: &str, wanted: Option<&str>) -> Result<Answer<String>> {
-    if let Some(wanted) = wanted {
-        site.require(wanted)?;
-    }
     let primary = site.primary();
     let is_primary = |name: &str| primary.as_deref() == Some(name);
     let mut able: Vec<&str> = Vec::new();

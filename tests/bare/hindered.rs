@@ -127,8 +127,8 @@ fn it_is_interrupted_at_each_step_and_repeated() {
             nodes.until("n1", "! systemctl is-active mariadb");
             kill();
         }),
-        ("are replaced by a copy", &lose_ssh),
-        ("are replaced by a copy", &reboot),
+        ("The data of n2 is replaced", &lose_ssh),
+        ("The data of n2 is replaced", &reboot),
     ];
     for (words, interrupt) in steps {
         begin_until(&nodes, words);
@@ -151,7 +151,7 @@ fn the_primary_loses_its_power_at_each_step() {
         ("find each other", "true"),
         ("takes the database over", "! systemctl is-active mariadb"),
         ("takes the database over", "crm_resource --list | grep db-clone"),
-        ("are replaced by a copy", "true"),
+        ("The data of n2 is replaced", "true"),
     ];
     for (words, condition) in steps {
         begin_until(&nodes, words);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::files::{helper_data, new_data};
+use super::files::{self, helper_data, new_data};
 use super::{LONGEST, Progress};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -14,10 +14,15 @@ use crate::mysql::server::connect::remote_connection;
 use crate::mysql::server::daemon;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
+use crate::sys::files::free_space;
 
 /// How long that server may take to start.
 const START: Duration = Duration::from_secs(120);
 const STEP: Duration = Duration::from_millis(500);
+/// An upper bound for the files of the temporary server.
+const HELPER_BYTES: u64 = 300 << 20;
+/// Holds these files instead of the data directory when that is nearly full.
+const SPARE_DIRECTORY: &str = "/var/tmp/baton-clone-XXXXXX";
 
 /// A server that somebody else has started may lack the plugin.
 pub(super) fn obstacle(config: &Config, from: &str) -> Result<Option<String>> {
@@ -25,18 +30,51 @@ pub(super) fn obstacle(config: &Config, from: &str) -> Result<Option<String>> {
     Ok((!is_loaded).then(|| format!("The server of {from} runs without MySQL's clone plugin: baton restart {from}")))
 }
 
-/// `make_room` is called once the other server has answered.
+/// `make_room` is called only after the plugin has checked privileges, TLS, versions and settings. The plugin has no dry run; the
+/// proof is that data arrives, or that the last of its checks, for disk space, is the one that fails.
 pub(super) fn clone(
     config: &Config,
     from: &str,
     make_room: &dyn Fn(u64) -> Result<()>,
     tell: &mut dyn FnMut(Progress),
 ) -> Result<()> {
+    let mut room = None;
+    let mut watch = |progress: Progress| {
+        if progress.done > 0 && room.is_none() {
+            room = Some(make_room(0));
+        }
+        tell(progress);
+    };
+    let cloned = attempt(config, from, 0, &mut watch);
+    let Err(error) = cloned else {
+        return room.unwrap_or_else(|| make_room(0));
+    };
+    let Some(needed) = clone::space_needed(&error) else {
+        return Err(error);
+    };
+    files::run(config, files::BEGIN)?;
+    make_room(needed)?;
+    attempt(config, from, needed, tell)
+}
+
+/// `needed`: the size of the donor's data, as far as it is known.
+fn attempt(config: &Config, from: &str, needed: u64, tell: &mut dyn FnMut(Progress)) -> Result<()> {
+    if free_space(&config.datadir)? >= needed + HELPER_BYTES {
+        return fetch(config, from, &helper_data(&config.datadir), tell);
+    }
+    let account = daemon::account(config)?;
+    let failed = |error| Error::file("cannot use a temporary directory", SPARE_DIRECTORY, error);
+    let spare = nix::unistd::mkdtemp(SPARE_DIRECTORY).map_err(|errno| failed(errno.into()))?;
+    std::os::unix::fs::lchown(&spare, Some(account.uid), Some(account.gid)).map_err(failed)?;
+    let fetched = fetch(config, from, &spare, tell);
+    // This does not follow symbolic links.
+    fetched.and(std::fs::remove_dir_all(spare).map_err(failed))
+}
+
+/// `helper`: the data directory of the temporary server.
+fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progress)) -> Result<()> {
     let (binary, account) = (daemon::binary(config)?, daemon::account(config)?);
     let settings = clone::settings(&mut remote_connection(config, from, START)?)?;
-    // How much there is, it says only when it sends it, and then it stops itself if there is no room.
-    make_room(0)?;
-    let helper = helper_data(&config.datadir);
     let server = |arguments: &[String]| {
         let datadir = format!("--datadir={}", helper.display());
         Command::new(binary.display().to_string())

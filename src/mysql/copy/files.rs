@@ -4,12 +4,12 @@
 //! root would follow them.
 
 use std::ffi::OsString;
-use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::FILES;
+use super::contents::{self, OWN, clear, collides, move_all, names, remove};
+use super::{FILES, keys};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::server::daemon;
@@ -17,16 +17,13 @@ use crate::sys::clock;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
-/// Servers must not take this directory for a schema: see `ignore_db_dirs`.
-const OWN: &str = ".baton";
 /// The data that were there before those that came last.
 const OLD: &str = "old";
-/// Directories in there with data of which a person decides: what was there before `baton setup`, or a rebuild earlier than the last.
-/// A time follows.
-const KEPT: &str = "before-";
+/// Prefixes of directories that baton never deletes. A Unix time follows.
 const BEFORE_SETUP: &str = "before-setup-";
 const BEFORE_REBUILD: &str = "before-rebuild-";
-/// The same while data are still moved there.
+const INTERRUPTED: &str = "interrupted-";
+/// Becomes a `before-setup-` directory once all data has been moved there.
 const BEING_KEPT: &str = "before-setup-unfinished";
 /// While one of these is there, the data directory is not whole: the old data leave it, or the new ones arrive.
 const LEAVING: &str = "leaving";
@@ -36,7 +33,7 @@ const LIMIT: Duration = Duration::from_secs(3600);
 
 /// The steps, as the process is told them that carries them out. Each may be repeated. Makes room for the new data:
 pub(super) const BEGIN: &str = "begin";
-/// The same, and deletes the old data.
+/// Deletes the current data, but nothing that an earlier rebuild kept.
 pub(super) const DISCARD: &str = "discard";
 /// Puts the old data aside and the new ones in their place.
 pub(super) const EXCHANGE: &str = "exchange";
@@ -48,8 +45,10 @@ pub(super) const LOGS: &str = "logs";
 pub(super) const LOGS_BACK: &str = "logs-back";
 /// Says that the new data are whole.
 pub(super) const END: &str = "end";
-/// Deletes the old data.
-pub(super) const FORGET: &str = "forget";
+/// Deletes the binary logs that [`LOGS`] has just put aside.
+pub(super) const DISCARD_LOGS: &str = "discard-logs";
+/// Renames the old data to a `before-setup-` directory, which does not block an automatic rebuild.
+pub(super) const ARCHIVE: &str = "archive";
 /// Puts the data where nothing touches them any more, but a person.
 pub(crate) const KEEP: &str = "keep";
 /// Says that new data have to come before a server may start.
@@ -81,25 +80,31 @@ pub(crate) fn run(config: &Config, step: &str) -> Result<()> {
 /// The same, elsewhere than in the data directory.
 pub(super) fn run_at(config: &Config, step: &str, place: &Path) -> Result<()> {
     let place = place.display().to_string();
+    let keys = match step {
+        DISCARD | EXCHANGE | RESTORE | KEEP => keys::find(config)?,
+        _ => Vec::new(),
+    };
     Command::new("/proc/self/exe")
         .args(["mysql", FILES, step, &place])
+        .args(keys.iter().map(|key| key.display().to_string()))
         .under(&daemon::account(config)?)
         .output(Deadline::after(LIMIT))
         .map(drop)
 }
 
-pub(super) fn main(step: &str, datadir: &Path) -> Result<()> {
+pub(super) fn main(step: &str, datadir: &Path, keys: &[PathBuf]) -> Result<()> {
     let own = datadir.join(OWN);
     let done = match step {
         BEGIN => begin(datadir),
-        DISCARD => begin(datadir).and_then(|()| discard(datadir, &own)),
-        EXCHANGE => exchange(datadir, &own),
-        RESTORE => restore(datadir, &own),
+        DISCARD => discard(datadir, &own, keys),
+        EXCHANGE => exchange(datadir, &own, keys),
+        RESTORE => restore(datadir, &own, keys),
         LOGS => put_logs_aside(datadir),
         LOGS_BACK => put_logs_back(datadir),
         END => end(&own),
-        FORGET => forget(&own),
-        KEEP => keep(datadir),
+        DISCARD_LOGS => remove(&old_data(datadir.parent().unwrap_or(datadir))),
+        ARCHIVE => archive(&old_data(datadir), BEFORE_SETUP),
+        KEEP => keep(datadir, keys),
         AWAIT if check_whole(datadir).is_ok() => keep_old(&own)
             .and_then(|()| begin(datadir))
             .and_then(|()| std::fs::write(own.join(LEAVING), "")),
@@ -109,25 +114,34 @@ pub(super) fn main(step: &str, datadir: &Path) -> Result<()> {
     done.map_err(|error| Error::file("cannot arrange the data", datadir, error))
 }
 
-fn keep(datadir: &Path) -> std::io::Result<()> {
-    let own = datadir.join(OWN);
-    let unfinished = own.join(BEING_KEPT);
-    std::fs::create_dir_all(&unfinished)?;
-    move_all(datadir, &unfinished)?;
-    std::fs::rename(&unfinished, own.join(now(BEFORE_SETUP)))
-}
-
-fn now(kept: &str) -> String {
-    format!("{kept}{}", clock::unix_millis() / 1000)
-}
-
-/// What an earlier rebuild has put aside, and nobody has said that it may go.
-fn keep_old(own: &Path) -> std::io::Result<()> {
-    let old = own.join(OLD);
-    match old.exists() {
-        true => std::fs::rename(old, own.join(now(BEFORE_REBUILD))),
-        false => Ok(()),
+fn keep(datadir: &Path, keys: &[PathBuf]) -> std::io::Result<()> {
+    let unfinished = datadir.join(OWN).join(BEING_KEPT);
+    if collides(datadir, &unfinished, keys)? {
+        archive(&unfinished, BEFORE_SETUP)?;
     }
+    move_all(datadir, &unfinished, keys)?;
+    archive(&unfinished, BEFORE_SETUP)
+}
+
+fn unused_name(own: &Path, prefix: &str) -> PathBuf {
+    let mut time = clock::unix_millis() / 1000;
+    while own.join(format!("{prefix}{time}")).exists() {
+        time += 1;
+    }
+    own.join(format!("{prefix}{time}"))
+}
+
+/// Gives a directory, if it exists, a name that no later step touches.
+fn archive(directory: &Path, prefix: &str) -> std::io::Result<()> {
+    match directory.parent() {
+        Some(own) if directory.exists() => std::fs::rename(directory, unused_name(own, prefix)),
+        _ => Ok(()),
+    }
+}
+
+/// Preserves what an earlier rebuild has put aside.
+fn keep_old(own: &Path) -> std::io::Result<()> {
+    archive(&own.join(OLD), BEFORE_REBUILD)
 }
 
 /// Whether [`KEEP`] was interrupted.
@@ -135,65 +149,46 @@ pub(crate) fn is_being_kept(datadir: &Path) -> bool {
     datadir.join(OWN).join(BEING_KEPT).exists()
 }
 
-/// All but what a person decides of.
-fn forget(own: &Path) -> std::io::Result<()> {
-    if !own.exists() {
-        return Ok(());
-    }
-    let is_kept = |name: &OsString| name.as_encoded_bytes().starts_with(KEPT.as_bytes());
-    names(own)?
-        .iter()
-        .filter(|name| !is_kept(name))
-        .try_for_each(|name| delete(&own.join(name)))?;
-    if names(own)?.is_empty() {
-        std::fs::remove_dir(own)
-    } else {
-        Ok(())
-    }
-}
-
 fn begin(datadir: &Path) -> std::io::Result<()> {
     remove(&helper_data(datadir))?;
     remove(&new_data(datadir))?;
-    if datadir.join(OWN).join(ARRIVING).exists() {
-        // Half of a copy that was interrupted here. The old data are aside already.
-        clear(datadir)?;
-    }
     std::fs::create_dir_all(datadir.join(OWN))
 }
 
-/// Deletes the old data. A server that found half of them would make do with that.
-fn discard(datadir: &Path, own: &Path) -> std::io::Result<()> {
+/// The marker comes first: a server would start on half of the data.
+fn discard(datadir: &Path, own: &Path, keys: &[PathBuf]) -> std::io::Result<()> {
+    keep_old(own)?;
     std::fs::write(own.join(ARRIVING), "")?;
-    remove(&old_data(datadir))?;
-    clear(datadir)
+    clear(datadir, keys)
 }
 
-fn exchange(datadir: &Path, own: &Path) -> std::io::Result<()> {
+fn exchange(datadir: &Path, own: &Path, keys: &[PathBuf]) -> std::io::Result<()> {
     let (new, old) = (new_data(datadir), old_data(datadir));
     let (leaving, arriving) = (own.join(LEAVING), own.join(ARRIVING));
     remove(&helper_data(datadir))?;
-    if !arriving.exists() {
-        if !leaving.exists() {
+    if arriving.exists() {
+        // Probably part of an interrupted copy, but an administrator may have restored data here since.
+        move_all(datadir, &unused_name(own, INTERRUPTED), keys)?;
+    } else {
+        if !leaving.exists() || collides(datadir, &old, keys)? {
             keep_old(own)?;
             std::fs::write(&leaving, "")?;
         }
-        std::fs::create_dir_all(&old)?;
-        move_all(datadir, &old)?;
+        move_all(datadir, &old, keys)?;
         std::fs::rename(&leaving, &arriving)?;
     }
-    move_all(&new, datadir)?;
-    if old.exists() && names(&old)?.is_empty() {
-        remove(&old)?;
-    }
+    move_all(&new, datadir, keys)?;
     remove(&new)
 }
 
-fn restore(datadir: &Path, own: &Path) -> std::io::Result<()> {
-    clear(datadir)?;
+fn restore(datadir: &Path, own: &Path, keys: &[PathBuf]) -> std::io::Result<()> {
+    let old = old_data(datadir);
+    clear(datadir, keys)?;
     std::fs::rename(own.join(ARRIVING), own.join(LEAVING))?;
-    if old_data(datadir).exists() {
-        move_all(&old_data(datadir), datadir)?;
+    if old.exists() {
+        move_all(&old, datadir, keys)?;
+        // Fails, as it should, if anything is left in it.
+        let _ = std::fs::remove_dir(old);
     }
     end(own)
 }
@@ -213,8 +208,8 @@ fn put_logs_aside(base: &Path) -> std::io::Result<()> {
 fn put_logs_back(base: &Path) -> std::io::Result<()> {
     let directory = base.parent().unwrap_or(base);
     let mut newer = logs(base)?.into_iter();
-    newer.try_for_each(|name| delete(&directory.join(name)))?;
-    move_all(&old_data(directory), directory)?;
+    newer.try_for_each(|name| remove(&directory.join(name)))?;
+    move_all(&old_data(directory), directory, &[])?;
     remove(&old_data(directory))
 }
 
@@ -237,14 +232,21 @@ fn end(own: &Path) -> std::io::Result<()> {
         .try_for_each(std::fs::remove_file)
 }
 
-/// Whether data are kept here since an earlier copy, which nobody has looked at.
-pub(super) fn has_old(datadir: &Path) -> bool {
-    let names = names(&datadir.join(OWN)).unwrap_or_default();
-    let is_old = |name: &OsString| {
-        let name = name.as_encoded_bytes();
-        name == OLD.as_bytes() || name.starts_with(BEFORE_REBUILD.as_bytes())
-    };
-    names.iter().any(is_old)
+/// The directories with data that rebuilds have kept here.
+pub(super) fn kept_by_rebuilds(directory: &Path) -> Vec<PathBuf> {
+    kept(directory, &[OLD, BEFORE_REBUILD, INTERRUPTED])
+}
+
+pub(super) fn kept_by_setup(datadir: &Path) -> Vec<PathBuf> {
+    kept(datadir, &[BEFORE_SETUP])
+}
+
+fn kept(directory: &Path, prefixes: &[&str]) -> Vec<PathBuf> {
+    let own = directory.join(OWN);
+    let mut names = names(&own).unwrap_or_default();
+    names.retain(|name| prefixes.iter().any(|prefix| name.to_string_lossy().starts_with(prefix)));
+    names.sort();
+    names.iter().map(|name| own.join(name)).collect()
 }
 
 /// Whether an exchange was interrupted when the new data came: the old ones are aside.
@@ -255,12 +257,16 @@ pub(super) fn is_arriving(datadir: &Path) -> bool {
 /// Something in the data directory that the server's account cannot move.
 pub(super) fn immovable(config: &Config) -> Result<Option<PathBuf>> {
     let (datadir, account) = (&config.datadir, daemon::account(config)?);
+    let keys = keys::find(config)?;
     let look = || {
         let home = datadir.metadata()?;
-        for path in names(datadir)?.iter().map(|name| datadir.join(name)) {
-            let meta = path.symlink_metadata()?;
-            if meta.dev() != home.dev() || meta.is_dir() && meta.uid() != account.uid {
-                return Ok(Some(path));
+        for entry in contents::list(datadir, &keys)? {
+            for part in entry.ancestors().filter(|part| part.file_name().is_some()) {
+                let path = datadir.join(part);
+                let meta = path.symlink_metadata()?;
+                if meta.dev() != home.dev() || meta.is_dir() && meta.uid() != account.uid {
+                    return Ok(Some(path));
+                }
             }
         }
         Ok(None)
@@ -278,43 +284,6 @@ pub(crate) fn check_whole(datadir: &Path) -> Result<()> {
             "this node does not have all of its data yet: `baton rebuild` gets them".to_owned(),
         )),
         false => Ok(()),
-    }
-}
-
-/// The names of everything but what is no part of the data: what stays here, and the server's own certificates and settings
-/// (SET PERSIST), which no copy has.
-fn names(directory: &Path) -> std::io::Result<Vec<OsString>> {
-    let names = std::fs::read_dir(directory)?.map(|entry| Ok(entry?.file_name()));
-    let mut names: Vec<OsString> = names.collect::<std::io::Result<_>>()?;
-    names.retain(|name| {
-        let text = name.to_string_lossy();
-        let stays = [OWN, "lost+found", "mysqld-auto.cnf"].contains(&&*text);
-        !stays && !text.ends_with(".pem")
-    });
-    Ok(names)
-}
-
-fn move_all(from: &Path, to: &Path) -> std::io::Result<()> {
-    names(from)?
-        .iter()
-        .try_for_each(|name| std::fs::rename(from.join(name), to.join(name)))
-}
-
-fn clear(datadir: &Path) -> std::io::Result<()> {
-    names(datadir)?.iter().try_for_each(|name| delete(&datadir.join(name)))
-}
-
-fn delete(path: &Path) -> std::io::Result<()> {
-    match path.symlink_metadata()?.is_dir() {
-        true => std::fs::remove_dir_all(path),
-        false => std::fs::remove_file(path),
-    }
-}
-
-fn remove(path: &Path) -> std::io::Result<()> {
-    match std::fs::remove_dir_all(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
     }
 }
 

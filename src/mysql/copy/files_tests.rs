@@ -1,5 +1,25 @@
 use super::*;
 
+fn main(step: &str, datadir: &Path) -> Result<()> {
+    super::main(step, datadir, &[])
+}
+
+/// The contents of this file in each kept directory, sorted.
+fn kept_versions(datadir: &Path, file: &str) -> Vec<String> {
+    let read = |kept: &PathBuf| std::fs::read_to_string(kept.join(file)).unwrap();
+    let mut versions: Vec<String> = kept_by_rebuilds(datadir).iter().map(read).collect();
+    versions.sort();
+    versions
+}
+
+fn rebuild(datadir: &Path, steps: &[&str], keys: &[PathBuf]) {
+    main(BEGIN, datadir).unwrap();
+    make(&new_data(datadir), &["ibdata1", "mysql/new"]);
+    for step in steps {
+        super::main(step, datadir, keys).unwrap();
+    }
+}
+
 fn make(directory: &Path, files: &[&str]) {
     for file in files.iter().map(|file| directory.join(file)) {
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();
@@ -17,7 +37,7 @@ fn what_a_person_decides_of_survives_new_data() {
         main(step, datadir).unwrap();
     }
     make(&new_data(datadir), &["ibdata1"]);
-    for step in [EXCHANGE, END, FORGET] {
+    for step in [EXCHANGE, END] {
         main(step, datadir).unwrap();
     }
     let [kept] = &names(&datadir.join(OWN)).unwrap()[..] else {
@@ -57,7 +77,7 @@ fn binary_logs_elsewhere_go_with_the_data() {
     assert!(old_data(logs).join("bin.state").exists());
     std::fs::write(logs.join("bin.000001"), "new").unwrap();
     main(LOGS, &logs.join("bin")).unwrap();
-    main(FORGET, logs).unwrap();
+    main(DISCARD_LOGS, &logs.join("bin")).unwrap();
     let [first] = &names(&logs.join(OWN)).unwrap()[..] else {
         panic!("the first ones are gone");
     };
@@ -116,12 +136,57 @@ fn an_exchange_that_was_interrupted_anywhere_is_repeated() {
         assert_eq!(check_whole(datadir).is_err(), !markers.is_empty());
         begin(datadir).unwrap();
         make(&new_data(datadir), &["shop/new", "ibdata1"]);
-        exchange(datadir, &own).unwrap();
+        exchange(datadir, &own, &[]).unwrap();
         assert!(check_whole(datadir).is_err());
         end(&own).unwrap();
         assert_eq!(names(&datadir.join("shop")).unwrap(), ["new"], "{markers:?}");
         assert!(old_data(datadir).join("shop/old").exists() && old_data(datadir).join("ibdata1").exists());
-        assert_eq!(names(&own).unwrap(), ["old"]);
+        assert_eq!(names(&own).unwrap().len(), 1 + usize::from(markers.contains(&ARRIVING)));
         check_whole(datadir).unwrap();
+    }
+}
+
+#[test]
+fn no_rebuild_deletes_what_an_earlier_one_kept() {
+    let scratch = tempfile::tempdir().unwrap();
+    let datadir = scratch.path();
+    for version in ["1", "2", "3"] {
+        std::fs::write(datadir.join("ibdata1"), version).unwrap();
+        rebuild(datadir, &[EXCHANGE, END], &[]);
+    }
+    rebuild(datadir, &[DISCARD, EXCHANGE, END], &[]);
+    assert_eq!(kept_versions(datadir, "ibdata1"), ["1", "2", "3"]);
+}
+
+#[test]
+fn data_restored_manually_after_an_interruption_is_kept() {
+    for marker in [LEAVING, ARRIVING] {
+        let scratch = tempfile::tempdir().unwrap();
+        let datadir = scratch.path();
+        make(&datadir.join(OWN), &[marker, "old/ibdata1"]);
+        std::fs::write(datadir.join("ibdata1"), "restored").unwrap();
+        rebuild(datadir, &[EXCHANGE, END], &[]);
+        assert_eq!(kept_versions(datadir, "ibdata1"), ["", "restored"], "{marker}");
+    }
+}
+
+#[test]
+fn keys_stay_in_place_even_inside_a_schema() {
+    let keys = ["keyring", "mysql/tls", "vault/a/b"];
+    let unconfigured = ["server.key", "aws-kms-key.1.1"];
+    for (steps, present, absent) in [
+        (&[EXCHANGE, END][..], "mysql/new", "mysql/old"),
+        (&[DISCARD, EXCHANGE, END], "mysql/new", "mysql/old"),
+        (&[KEEP, EXCHANGE, END], "mysql/new", "mysql/old"),
+        (&[EXCHANGE, RESTORE], "mysql/old", "mysql/new"),
+    ] {
+        let scratch = tempfile::tempdir().unwrap();
+        let datadir = scratch.path();
+        make(datadir, &[&keys[..], &unconfigured, &["mysql/old"]].concat());
+        rebuild(datadir, steps, &keys.map(PathBuf::from));
+        for file in [&keys[..], &unconfigured, &[present]].concat() {
+            assert!(datadir.join(file).exists(), "{steps:?}: {file}");
+        }
+        assert!(!datadir.join(absent).exists(), "{steps:?}");
     }
 }

@@ -8,8 +8,10 @@
 //! In the data directory, which belongs to the server's account, nothing is touched as root: see `files.rs`.
 
 mod clone;
+mod contents;
 pub(crate) mod files;
 pub(crate) mod give;
+mod keys;
 mod take;
 
 use std::path::{Path, PathBuf};
@@ -21,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
 use super::config::{self, Config, PARAMS};
-use super::dialect::Family;
+use super::dialect::{Family, Product};
 use super::host::{Host, fact};
 use super::node::{ClusterState, Store};
 use super::server::tables::{self, Table};
@@ -77,6 +79,18 @@ pub(crate) struct Progress {
     pub(crate) total: u64,
 }
 
+/// What a rebuild does with the data that it replaces. Equal GTIDs do not prove that another node has the same rows, so only an
+/// administrator can choose to discard it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OldData {
+    /// Moves it to `.baton/old`.
+    Keep,
+    /// Moves it to `.baton/before-setup-TIME`.
+    KeepForSetup,
+    /// Deletes it once the donor has accepted the request.
+    Discard,
+}
+
 /// Whether this node can keep its old data while as much arrives.
 ///
 /// # Errors
@@ -87,9 +101,9 @@ pub(crate) fn has_room(resource: &Resource, own_name: &str) -> Result<bool> {
     let (here, free) = (give::size(datadir), sys::files::free_space(datadir)?);
     // A copy that was interrupted goes first.
     let free = free + give::size(&files::new_data(datadir));
-    let (needed, free) = match files::is_arriving(datadir) {
-        true => (give::size(&files::old_data(datadir)), free + here),
-        false => (here, free),
+    let needed = match files::is_arriving(datadir) {
+        true => here.max(give::size(&files::old_data(datadir))),
+        false => here,
     };
     Ok(free > needed + needed / 10)
 }
@@ -138,8 +152,7 @@ pub(crate) fn obstacle_at(resource: &Resource, own_name: &str, from: &str) -> Re
     }
 }
 
-/// Replaces the data of this node by a copy from `from`. The server does not run, and Pacemaker does not start it. `keeps`: the old
-/// data remain until [`forget_old`].
+/// Replaces the data of this node by a copy from `from`. The server does not run, and Pacemaker does not start it.
 ///
 /// # Errors
 /// This may be repeated.
@@ -147,7 +160,7 @@ pub(crate) fn replace(
     resource: &Resource,
     own_name: &str,
     from: &str,
-    keeps: bool,
+    old: OldData,
     call: &dyn Fn() -> Result<()>,
     tell: &mut dyn FnMut(Progress),
 ) -> Result<()> {
@@ -161,7 +174,7 @@ pub(crate) fn replace(
     };
     let begun = format!("gets its data anew from {from}, or was interrupted at that");
     say(&context, &config, Some(condition(begun, Some(Cure::Rebuild))));
-    let copied = fetch(&context, &config, from, keeps, call, tell);
+    let copied = fetch(&context, &config, from, old, call, tell);
     let failure = copied.as_ref().err().map(|error| {
         // A server with its old data can be started as it was.
         let cure = files::check_whole(&config.datadir).is_err().then_some(Cure::Rebuild);
@@ -183,7 +196,7 @@ fn fetch(
     context: &Context,
     config: &Config,
     from: &str,
-    keeps: bool,
+    old: OldData,
     call: &dyn Fn() -> Result<()>,
     tell: &mut dyn FnMut(Progress),
 ) -> Result<()> {
@@ -193,27 +206,10 @@ fn fetch(
     }
     files::run(config, files::BEGIN)?;
     let product = daemon::product(&daemon::binary(config)?, Deadline::after(SILENCE))?;
-    // Not before the other node has shown that it will send.
-    let make_room = |needed: u64| {
-        let datadir = &config.datadir;
-        let given_up = if keeps { 0 } else { give::size(datadir) };
-        let free = sys::files::free_space(datadir)? + given_up;
-        if free < needed {
-            let would_do = keeps && free + give::size(datadir) >= needed;
-            let help = if would_do { "; --discard-old makes room" } else { "" };
-            let (needed, free, datadir) = (needed >> 20, free >> 20, datadir.display());
-            let text = format!("{from} has {needed} MB, and {datadir} has room for {free}{help}");
-            return Err(Error::State(text));
-        }
-        if keeps {
-            return Ok(());
-        }
-        if product.family == Family::MySql {
-            // The source has the same tables as its replica.
-            refuse_empty(&tables::not_crash_safe(&config.datadir))?;
-        }
-        files::run(config, files::DISCARD)
-    };
+    if old == OldData::Discard {
+        check_before_discarding(config, product, from)?;
+    }
+    let make_room = |needed: u64| make_room(config, from, old, needed);
     let arrived = match product.family {
         Family::MariaDb => take::take(context, config, from, call, &make_room, tell),
         Family::MySql => clone::clone(config, from, &make_room, tell),
@@ -230,14 +226,60 @@ fn fetch(
     if product.family == Family::MySql {
         launch::forget_source(context, config)?;
         if let Err(error) = refuse_empty(&tables::not_crash_safe(&config.datadir)) {
-            if keeps {
+            if old != OldData::Discard {
                 logs.map_or(Ok(()), |base| files::run_at(config, files::LOGS_BACK, &base))?;
                 files::run(config, files::RESTORE)?;
             }
             return Err(error);
         }
     }
+    match (old, logs) {
+        (OldData::KeepForSetup, _) => files::run(config, files::ARCHIVE)?,
+        (OldData::Discard, Some(base)) => files::run_at(config, files::DISCARD_LOGS, &base)?,
+        (OldData::Keep | OldData::Discard, _) => {}
+    }
     files::run(config, files::END)
+}
+
+/// Looks for the failures that would otherwise appear only after the transfer.
+fn check_before_discarding(config: &Config, own: Product, from: &str) -> Result<()> {
+    if own.family == Family::MySql {
+        // The source has the same tables as its replica.
+        return refuse_empty(&tables::not_crash_safe(&config.datadir));
+    }
+    let row = connect::remote_connection(config, from, SILENCE)?.row("SELECT VERSION() AS version")?;
+    check_same_series(own, Product::identify(row.text(&["version"])?)?, from)
+}
+
+fn check_same_series(own: Product, donor: Product, from: &str) -> Result<()> {
+    if (own.version.0, own.version.1) == (donor.version.0, donor.version.1) {
+        return Ok(());
+    }
+    Err(Error::State(format!(
+        "{from} runs {donor} and this node has {own}, so mariadb-backup may be unable to prepare the copy: choose another \
+         donor with --from, or omit --discard-old"
+    )))
+}
+
+/// Called once the donor has accepted the request, with the size of its data.
+fn make_room(config: &Config, from: &str, old: OldData, needed: u64) -> Result<()> {
+    let datadir = &config.datadir;
+    let (free, used) = (sys::files::free_space(datadir)?, give::size(datadir));
+    let available = if old == OldData::Discard { free + used } else { free };
+    if available < needed {
+        let hint = match free + used >= needed {
+            true => "free up space, or add --discard-old to DELETE the current data first",
+            false => "free up space",
+        };
+        let (needed, available, datadir) = (needed >> 20, available >> 20, datadir.display());
+        return Err(Error::State(format!(
+            "{from} has {needed} MB, and {datadir} has room for {available} MB: {hint}"
+        )));
+    }
+    if old == OldData::Discard {
+        files::run(config, files::DISCARD)?;
+    }
+    Ok(())
 }
 
 /// What the names of this node's binary logs begin with, where they are not among the data.
@@ -264,19 +306,21 @@ fn refuse_empty(tables: &[Table]) -> Result<()> {
 /// When the resource's parameters are not valid.
 pub(crate) fn has_old(resource: &Resource, own_name: &str) -> Result<bool> {
     let (_, config) = config::of(resource, own_name, LONGEST)?;
-    Ok(files::has_old(&config.datadir))
+    Ok(!files::kept_by_rebuilds(&config.datadir).is_empty())
 }
 
-/// Deletes the data that [`replace`] kept.
+/// All directories in which rebuilds and setup have kept data or binary logs.
 ///
 /// # Errors
-/// When they cannot be deleted.
-pub(crate) fn forget_old(resource: &Resource, own_name: &str) -> Result<()> {
+/// When the resource's parameters are not valid.
+pub(crate) fn kept(resource: &Resource, own_name: &str) -> Result<Vec<PathBuf>> {
     let (context, config) = config::of(resource, own_name, LONGEST)?;
-    if let Some(directory) = logs_elsewhere(&context, &config)?.as_deref().and_then(Path::parent) {
-        files::run_at(&config, files::FORGET, directory)?;
+    let mut kept = files::kept_by_setup(&config.datadir);
+    kept.extend(files::kept_by_rebuilds(&config.datadir));
+    if let Ok(Some(base)) = logs_elsewhere(&context, &config) {
+        kept.extend(files::kept_by_rebuilds(base.parent().unwrap_or(&base)));
     }
-    files::run(&config, files::FORGET)
+    Ok(kept)
 }
 
 /// Runs one of the hidden actions, if `arguments` name one.
@@ -287,7 +331,10 @@ pub(crate) fn main(arguments: &[String]) -> Option<ExitCode> {
             log::open(&env, "mysql");
             Context::new(env, PARAMS).and_then(|context| give::main(&context, node))
         }
-        (word, [step, datadir]) if word == FILES => files::main(step, datadir.as_ref()),
+        (word, [step, datadir, keys @ ..]) if word == FILES => {
+            let keys: Vec<PathBuf> = keys.iter().map(PathBuf::from).collect();
+            files::main(step, datadir.as_ref(), &keys)
+        }
         _ => return None,
     };
     Some(match done {
@@ -298,4 +345,17 @@ pub(crate) fn main(arguments: &[String]) -> Option<ExitCode> {
             ExitCode::FAILURE
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn data_is_not_discarded_for_a_copy_from_another_release_series() {
+        let product = |version| Product::identify(version).unwrap();
+        let check = |donor| check_same_series(product("11.8.6-MariaDB"), product(donor), "n1");
+        check("11.8.9-MariaDB-log").unwrap();
+        assert!(check("11.4.6-MariaDB").unwrap_err().to_string().contains("--from"));
+    }
 }

@@ -20,6 +20,7 @@ use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files};
 use node::Texts;
+pub(super) use scrub::Scrubber;
 
 /// How long another node, or a command of ours, may take.
 const ELSEWHERE: Duration = Duration::from_secs(60);
@@ -57,6 +58,11 @@ pub(super) fn run(site: &Site, options: &Options) -> Result<Health> {
     let names: Vec<String> = nodes.keys().cloned().collect();
     for (node, texts) in nodes {
         all.extend(texts.into_iter().map(|(name, text)| (format!("{node}/{name}"), text)));
+    }
+    // This covers status and doctor, and nodes whose older baton knows fewer secrets.
+    let scrubber = Scrubber::new(&site.configuration);
+    for text in all.values_mut() {
+        *text = scrubber.scrub(text);
     }
     write(&path, &archive(&name, &all)?)?;
     told(&path, &names, &silent);

@@ -3,10 +3,11 @@
 use std::path::Path;
 
 use crate::cluster::configuration::Configuration;
+use crate::operator::fence_options::{REDACTED, is_public};
 use crate::sys::files;
 
 /// What the names of secrets contain.
-const WORDS: [&str; 9] = [
+const WORDS: [&str; 14] = [
     "passw",
     "passphrase",
     "secret",
@@ -14,6 +15,11 @@ const WORDS: [&str; 9] = [
     "community",
     "credential",
     "api_key",
+    "api-key",
+    "apikey",
+    "applicationkey",
+    "hexadecimal",
+    "filekey",
     "access_key",
     "sst_auth",
 ];
@@ -23,37 +29,68 @@ const PLACES: [&str; 4] = ["_file", "-file", "_path", "_dir"];
 const REST_IS_SECRET: [&str; 2] = ["identified ", "<recipient "];
 /// Switches, and corosync's token, a time.
 const HARMLESS: [&str; 10] = ["", "yes", "no", "on", "off", "true", "false", "0", "1", "***"];
-const GONE: &str = "***";
 /// A shorter one would take words out of every line.
 const SHORTEST: usize = 4;
 
 /// The secrets that this node knows. They go wherever they are.
-pub(super) struct Scrubber(Vec<String>);
+pub(in crate::operator) struct Scrubber {
+    /// Names and values, the longest value first: one may contain another.
+    secrets: Vec<(String, String)>,
+}
 
 impl Scrubber {
     /// Reads the values of all resources' secret parameters, and the files that such parameters name.
     pub(super) fn new(configuration: &Configuration) -> Scrubber {
-        let parameters = configuration
-            .resources()
-            .into_iter()
-            .flat_map(|resource| resource.parameters);
-        let about_secrets = parameters.filter(|(name, _)| is_about_secret(name));
-        let secrets = about_secrets.filter_map(|(name, value)| match is_place(&name) {
-            false => Some(value),
-            true => {
-                let bytes = files::read(Path::new(&value)).ok()??;
-                Some(String::from_utf8_lossy(&bytes).trim().to_owned())
+        let mut secrets = Vec::new();
+        for resource in configuration.resources() {
+            let is_fence_device = resource.agent.starts_with("stonith:");
+            for (name, value) in resource.parameters {
+                if is_about_secret(&name) && is_place(&name) {
+                    if let Ok(Some(bytes)) = files::read(Path::new(&value)) {
+                        secrets.push(("password".to_owned(), String::from_utf8_lossy(&bytes).trim().to_owned()));
+                    }
+                } else if is_secret(&name) || is_fence_device && !is_public(&name, &value) {
+                    secrets.push((name, value));
+                }
             }
-        });
-        Scrubber(secrets.filter(|secret| secret.len() >= SHORTEST).collect())
+        }
+        Scrubber::of(secrets)
+    }
+
+    pub(in crate::operator) fn of_fence_options(options: impl Iterator<Item = (String, String)>) -> Scrubber {
+        Scrubber::of(options.filter(|(name, value)| !is_public(name, value)).collect())
+    }
+
+    fn of(mut secrets: Vec<(String, String)>) -> Scrubber {
+        secrets.retain(|(_, value)| !HARMLESS.contains(&value.as_str()));
+        secrets.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+        Scrubber { secrets }
+    }
+
+    /// Replaces the known values only.
+    pub(in crate::operator) fn hide_values(&self, text: &str) -> String {
+        let mut text = text.to_owned();
+        for (name, value) in &self.secrets {
+            if value.len() >= SHORTEST {
+                text = text.replace(value, REDACTED);
+                continue;
+            }
+            for assignment in [format!("{name}=\"{value}\""), format!("{name}={value}")] {
+                text = text.replace(&assignment, &format!("{name}={REDACTED}"));
+            }
+        }
+        text
     }
 
     pub(super) fn scrub(&self, text: &str) -> String {
-        let text = self
-            .0
-            .iter()
-            .fold(text.to_owned(), |text, secret| text.replace(secret, GONE));
-        let lines: Vec<String> = text.lines().map(without_secrets).collect();
+        // In the ID of a CIB entry, the name is the last part.
+        let is_known = |word: &str| {
+            let mut prefixes = self.secrets.iter().filter_map(|(name, _)| word.strip_suffix(name));
+            prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('-'))
+        };
+        let is_secret = |word: &str| is_secret(word) || is_known(word);
+        let text = self.hide_values(text);
+        let lines: Vec<String> = text.lines().map(|line| without_secrets(line, &is_secret)).collect();
         lines.join("\n") + "\n"
     }
 }
@@ -77,13 +114,13 @@ fn is_part_of_name(c: char) -> bool {
 
 /// A line without the values that stand behind the names of secrets. Where a value ends is not always known: then all the
 /// rest of the line goes.
-fn without_secrets(line: &str) -> String {
+fn without_secrets(line: &str, is_secret: &dyn Fn(&str) -> bool) -> String {
     let lower = line.to_ascii_lowercase();
     let rest = REST_IS_SECRET
         .iter()
         .find_map(|word| Some(lower.find(word)? + word.len()));
     if let Some((kept, _)) = rest.and_then(|end| line.split_at_checked(end)) {
-        return format!("{kept}{GONE}");
+        return format!("{kept}{REDACTED}");
     }
     // In Pacemaker's configuration name and value are attributes, in any order.
     let named = line.split_once(" name=\"").and_then(|(_, rest)| rest.split_once('"'));
@@ -94,13 +131,13 @@ fn without_secrets(line: &str) -> String {
         };
         let mut parts = line.split("value=\"");
         let first = parts.next().unwrap_or_default().to_owned();
-        return parts.fold(first, |kept, part| format!("{kept}value=\"{GONE}{}", after(part)));
+        return parts.fold(first, |kept, part| format!("{kept}value=\"{REDACTED}{}", after(part)));
     }
     // So are changes of it logged.
     if let Some((id, _)) = line.split_once("@value=")
         && id.split(|c| !is_part_of_name(c)).any(is_secret)
     {
-        return format!("{id}@value={GONE}");
+        return format!("{id}@value={REDACTED}");
     }
     let mut end = 0;
     for piece in line.split_inclusive(|c| !is_part_of_name(c)) {
@@ -108,7 +145,7 @@ fn without_secrets(line: &str) -> String {
         let (before, behind) = line.split_at(end + name.len());
         end += piece.len();
         if is_secret(name) && has_value(name, behind) {
-            return without_logins(&format!("{before}={GONE}"));
+            return without_logins(&format!("{before}={REDACTED}"));
         }
     }
     without_logins(line)
@@ -141,7 +178,7 @@ fn without_logins(line: &str) -> String {
         let host = part[..end].rfind('@').map_or(0, |at| at);
         kept.push_str("://");
         if host > 0 {
-            kept.push_str(GONE);
+            kept.push_str(REDACTED);
         }
         kept.push_str(&part[host..]);
     }
@@ -163,6 +200,9 @@ create user a@b identified via mysql_native_password using 's3cret'
 password = s3cret with s3cret
 fence_ipmilan --username root --password s3cret
 wsrep_sst_auth = root:s3cret
+apikey=s3cret
+<nvpair name="hexadecimal_kg" value="s3cret"/>
+file_key_management_filekey = s3cret
 snmp: community=s3cret
 https://root:s3cret@board.example/redfish
 <recipient id="a" value="https://hooks.example/s3cret"/>
@@ -171,8 +211,8 @@ https://root:s3cret@board.example/redfish
     #[test]
     fn no_form_of_a_secret_is_left() {
         for line in SECRETS.lines() {
-            let kept = without_secrets(line);
-            assert!(!kept.contains("s3cret") && kept.contains(GONE), "{line}\n{kept}");
+            let kept = without_secrets(line, &is_secret);
+            assert!(!kept.contains("s3cret") && kept.contains(REDACTED), "{line}\n{kept}");
         }
     }
 
@@ -188,13 +228,25 @@ https://root:s3cret@board.example/redfish
             "disconnect_on_expired_password = ON",
             "https://board.example/a@b",
         ] {
-            assert_eq!(without_secrets(line), line);
+            assert_eq!(without_secrets(line, &is_secret), line);
         }
     }
 
     #[test]
+    fn unknown_fence_options_are_removed_even_if_short_or_escaped() {
+        let cib = r#"<cib><configuration><resources><primitive id="f" class="stonith" type="fence_x"><instance_attributes>
+<nvpair id="f-ip" name="ip" value="192.0.2.11"/>
+<nvpair id="f-pin" name="pin" value="zq"/>
+<nvpair id="f-unlock" name="unlock" value="zq&amp;zq"/>
+</instance_attributes></primitive></resources></configuration></cib>"#;
+        let log = "login with zq&zq failed\nnvpair[@id='f-pin']:  @value=earlier-zq";
+        let kept = Scrubber::new(&Configuration::parse(cib, "test").unwrap()).scrub(&format!("{cib}\n{log}"));
+        assert!(!kept.contains("zq") && kept.contains("192.0.2.11"), "{kept}");
+    }
+
+    #[test]
     fn a_known_secret_goes_wherever_it_is() {
-        let scrubber = Scrubber(vec!["hunter22".to_owned()]);
+        let scrubber = Scrubber::of(vec![("password".to_owned(), "hunter22".to_owned())]);
         assert_eq!(scrubber.scrub("what a hunter22 says\nend"), "what a *** says\nend\n");
     }
 }

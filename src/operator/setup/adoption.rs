@@ -112,6 +112,7 @@ pub(super) fn wanted(site: &Site) -> Result<Wanted> {
         adopts: true,
         clients: Vec::new(),
         sbd: false,
+        discard_old: false,
     })
 }
 

@@ -171,7 +171,7 @@ pub(super) fn copy(wanted: &Wanted, plan: &Plan, nodes: &[Node]) -> Result<()> {
     }
     for node in nodes.iter().filter(|node| plan.copies.contains(&node.name)) {
         let name = &node.name;
-        let health = node.rebuild(rebuild::Options::agreed(name, &plan.primary, !wanted.knows(name)))?;
+        let health = node.rebuild(rebuild::Options::for_setup(name, &plan.primary, wanted.discard_old))?;
         if health == Health::Critical || Site::find(None, CALL)?.is_paused(name) {
             return Err(Error::State(format!("{name} does not have its copy")));
         }

@@ -2,8 +2,8 @@
 
 use super::change::{Change, with_input};
 use super::drill::Drill;
-use super::prepare;
 use super::steps::Steps;
+use super::{prepare, say};
 use crate::operator::screen;
 
 pub(super) fn show(mut steps: Steps<'_>, configuration: &str, drill: Option<&Drill>) {
@@ -32,7 +32,9 @@ pub(super) fn show(mut steps: Steps<'_>, configuration: &str, drill: Option<&Dri
         );
     }
     for node in &plan.copies {
-        on(node, [format!("baton rebuild {node} --from {primary}")]);
+        let flag = if steps.wanted.discard_old { " --discard-old" } else { "" };
+        let comment = format!("# {}", say::replacement(steps.wanted, plan, node));
+        on(node, [comment, format!("baton rebuild {node} --from {primary}{flag}")]);
     }
     on(primary, drill.into_iter().flat_map(Drill::commands));
     screen::say("\nNothing was changed.");

@@ -135,7 +135,8 @@ impl Device {
     /// When it is something else, has what crmsh would not take as it is, or does not say which nodes it switches off: Pacemaker
     /// would take one node's management board for that of every other.
     pub(super) fn parse(text: &str) -> Result<Device> {
-        let wrong = |why: &str| Error::parameter("--fence", text, why);
+        // The text may contain a password, so errors never repeat it.
+        let wrong = |why: &str| Error::State(format!("the fence device is not valid: {why}"));
         let is_word = |word: &str| {
             word.bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte))
@@ -145,15 +146,20 @@ impl Device {
             .next()
             .filter(|agent| agent.starts_with("fence_") && is_word(agent));
         let agent = agent.ok_or_else(|| wrong("it begins with an agent, such as fence_baton or fence_ipmilan"))?;
-        let option = |word: &str| {
+        let mut options = Vec::new();
+        for (word, number) in words.zip(1..) {
             let option = word
                 .split_once('=')
                 .filter(|(name, _)| is_word(name) && !name.is_empty());
-            let option = option.filter(|(_, value)| !value.contains(['"', '\'', '\\', '$']));
-            let (name, value) = option.ok_or_else(|| wrong("each option is NAME=VALUE, without quotes"))?;
-            Ok((name.to_owned(), value.to_owned()))
-        };
-        let options: Vec<(String, String)> = words.map(option).collect::<Result<_>>()?;
+            let (name, value) =
+                option.ok_or_else(|| wrong(&format!("option {number} of {agent} is not NAME=VALUE")))?;
+            if value.contains(['"', '\'', '\\', '$']) {
+                return Err(wrong(&format!(
+                    "the value of {name} contains a quote, a backslash or $. For a password, use password_script=PROGRAM"
+                )));
+            }
+            options.push((name.to_owned(), value.to_owned()));
+        }
         if !options.iter().any(|(name, _)| NODES.contains(&name.as_str())) {
             return Err(wrong("which nodes does it switch off? Add pcmk_host_list=NODE"));
         }

@@ -1,6 +1,6 @@
 //! `baton add NODE`, `baton remove NODE`: a cluster that serves becomes larger or smaller, and goes on.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::sys::signal::{SigSet, Signal};
 
@@ -8,7 +8,7 @@ use super::change::Change;
 use super::files::{self, Member};
 use super::node::Node;
 use super::task::Task;
-use super::{Options, PREPARE, cluster, on_all, release, sbd, set_up, visit};
+use super::{Options, PREPARE, cluster, fence_secrets, on_all, release, sbd, set_up, visit};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::operator::site::Site;
@@ -23,6 +23,12 @@ pub(in crate::operator) struct Addition {
     /// What switches it off, if no device of the cluster can, such as 'fence_ipmilan ip=192.0.2.13 pcmk_host_list=web3 ...'; may be repeated
     #[arg(long, value_name = "'AGENT NAME=VALUE ...'")]
     fence: Vec<String>,
+    /// Read fence devices from a file of mode 0600, one per line; keeps passwords out of the process list and shell history
+    #[arg(long, value_name = "FILE", value_parser = fence_secrets::absolute)]
+    fence_file: Option<PathBuf>,
+    /// DELETE the current data of the node instead of keeping it
+    #[arg(long)]
+    discard_old: bool,
     /// Only say what would happen
     #[arg(long)]
     dry_run: bool,
@@ -79,7 +85,7 @@ pub(in crate::operator) fn add(site: &Site, addition: &Addition) -> Result<Healt
             "no address follows the primary: docs/operations.md".to_owned(),
         ));
     };
-    if addition.fence.is_empty() && !site.has_watchdogs() {
+    if addition.fence.is_empty() && addition.fence_file.is_none() && !site.has_watchdogs() {
         let text = "No --fence: a device of this cluster must be able to switch it off. `baton doctor` tells.";
         screen::say_wrapped("", text);
     }
@@ -90,10 +96,12 @@ pub(in crate::operator) fn add(site: &Site, addition: &Addition) -> Result<Healt
         adopt: false,
         without_drill: true,
         fence: addition.fence.clone(),
+        fence_file: addition.fence_file.clone(),
         without_fencing: false,
         sbd: false,
         client: Vec::new(),
         data_from: None,
+        discard_old: addition.discard_old,
         dry_run: addition.dry_run,
         consent: Consent {
             yes: addition.consent.yes,
@@ -154,6 +162,7 @@ pub(in crate::operator) fn remove(site: &mut Site, node: Option<&str>, yes: bool
             other => return Ok(other),
         }
     }
+    warn_of_incomplete_data(site, &leaving)?;
     // Half-way, the others would wait for it at their next boot.
     let _calm = Calm::begin()?;
     on_all(&leaving, |leaving| leaving.ask(&Task::Leave, PREPARE))?;
@@ -161,6 +170,28 @@ pub(in crate::operator) fn remove(site: &mut Site, node: Option<&str>, yes: bool
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     screen::say(&format!("{node} has left. The others: {}.", names.join(", ")));
     Ok(Health::Fine)
+}
+
+/// The database nodes among these on whose data no server may be started.
+pub(super) fn with_incomplete_data(site: &Site, nodes: &[Node]) -> Result<Vec<String>> {
+    let (servers, mut found) = (site.nodes(), Vec::new());
+    for node in nodes {
+        if servers.contains(&node.name) && !node.ask::<bool>(&Task::HasCompleteData, PREPARE)? {
+            found.push(node.name.clone());
+        }
+    }
+    Ok(found)
+}
+
+fn warn_of_incomplete_data(site: &Site, leaving: &[Node]) -> Result<()> {
+    for node in with_incomplete_data(site, leaving)? {
+        let text = format!(
+            "The data of {node} is incomplete, so its database service stays blocked. After restoring the data, run there:"
+        );
+        screen::say_wrapped("", &text);
+        screen::say("    rm -f /etc/systemd/system/{mariadb,mysql}.service.d/baton.conf; systemctl daemon-reload");
+    }
+    Ok(())
 }
 
 /// As long as this exists, neither Ctrl-C nor a lost terminal ends the command. After that they do.

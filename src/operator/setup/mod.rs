@@ -10,6 +10,7 @@ mod change;
 mod cluster;
 mod drill;
 mod dry_run;
+mod fence_secrets;
 mod files;
 mod filter;
 mod firewall;
@@ -71,12 +72,7 @@ fn set_up(options: &Options, adds: bool) -> Result<Health> {
     let adopted = (options.adopt && cluster.is_none())
         .then(adoption::former)
         .transpose()?;
-    let mut wanted = match cluster.as_ref().or(adopted.as_ref()).filter(|_| options.adopt) {
-        Some(site) => adoption::wanted(site)?,
-        None => options::wanted(options)?,
-    };
-    wanted.clients = options::clients(options)?;
-    wanted.sbd |= !wanted.adopts && cluster.as_ref().is_some_and(Site::has_watchdogs);
+    let mut wanted = wanted(options, cluster.as_ref(), adopted.as_ref())?;
     let mut devices = options::devices(options, &wanted, adds)?;
     let serving = cluster.as_ref().and_then(Site::primary);
     let serves = serving.is_some();
@@ -106,6 +102,9 @@ fn set_up(options: &Options, adds: bool) -> Result<Health> {
     describe(&wanted, &plan, serves);
     say::remarks(former.as_deref(), drill.as_ref(), fences || is_fenced);
     devices.extend((!fences && !is_fenced).then(|| Device::person(&wanted.nodes)));
+    if options.dry_run {
+        fence_secrets::redact(&mut devices);
+    }
     let added = options.nodes.last().filter(|_| adds);
     let configuration = match &adopted {
         Some(site) => adoption::configuration(site, &plan, &devices),
@@ -131,7 +130,18 @@ fn set_up(options: &Options, adds: bool) -> Result<Health> {
         drill.map_or(Ok(()), |drill| drill.run(options.consent.yes))?;
         finish(&wanted, &plan)
     });
-    Ok(done.unwrap_or_else(|error| say::failure(&error)))
+    Ok(done.unwrap_or_else(|error| say::failure(&fence_secrets::redact_error(&error, &devices))))
+}
+
+fn wanted(options: &Options, cluster: Option<&Site>, adopted: Option<&Site>) -> Result<Wanted> {
+    let mut wanted = match cluster.or(adopted) {
+        Some(site) if options.adopt => adoption::wanted(site)?,
+        _ => options::wanted(options)?,
+    };
+    wanted.clients = options::clients(options)?;
+    wanted.discard_old = options.discard_old;
+    wanted.sbd |= !wanted.adopts && cluster.is_some_and(Site::has_watchdogs);
+    Ok(wanted)
 }
 
 /// Looks, and asks, until there is a plan; none: it was said why there is none. `is_fenced`: by what the cluster has already.

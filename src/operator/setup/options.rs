@@ -1,9 +1,11 @@
 //! What somebody types.
 
+use std::path::PathBuf;
+
 use super::files::Device;
 use super::network::Network;
 use super::plan::Wanted;
-use super::{members, sbd};
+use super::{fence_secrets, members, sbd};
 use crate::error::{Error, Result};
 use crate::operator::Consent;
 
@@ -24,6 +26,9 @@ pub(in crate::operator) struct Options {
     /// What switches a lost machine off, such as 'fence_ipmilan ip=192.0.2.11 pcmk_host_list=web1 ...'; may be repeated
     #[arg(long, value_name = "'AGENT NAME=VALUE ...'")]
     pub(super) fence: Vec<String>,
+    /// Read fence devices from a file of mode 0600, one per line; keeps passwords out of the process list and shell history
+    #[arg(long, value_name = "FILE", value_parser = fence_secrets::absolute, conflicts_with_all = ["sbd", "without_fencing"])]
+    pub(super) fence_file: Option<PathBuf>,
     /// In place of a device, with three machines or more: one that loses the others is reset by its own watchdog (diskless SBD)
     #[arg(long, conflicts_with_all = ["fence", "without_fencing"])]
     pub(super) sbd: bool,
@@ -39,6 +44,9 @@ pub(in crate::operator) struct Options {
     /// The node whose data stay, where several have some
     #[arg(long, value_name = "NODE")]
     pub(super) data_from: Option<String>,
+    /// DELETE the current data of every node that gets a copy, instead of keeping it
+    #[arg(long)]
+    pub(super) discard_old: bool,
     /// Only print the files and commands
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -79,6 +87,7 @@ pub(super) fn wanted(options: &Options) -> Result<Wanted> {
     }
     Ok(Wanted {
         sbd: options.sbd,
+        discard_old: false,
         clients: Vec::new(),
         nodes,
         witness: options.witness.clone(),
@@ -93,7 +102,10 @@ pub(super) fn wanted(options: &Options) -> Result<Wanted> {
 /// `adds`: the nodes that the cluster has have theirs.
 pub(super) fn devices(options: &Options, wanted: &Wanted, adds: bool) -> Result<Vec<Device>> {
     let devices = options.fence.iter().map(|text| Device::parse(text));
-    let devices: Vec<Device> = devices.collect::<Result<_>>()?;
+    let mut devices: Vec<Device> = devices.collect::<Result<_>>()?;
+    if let Some(path) = &options.fence_file {
+        devices.extend(fence_secrets::read(path)?);
+    }
     let is_fenced = |node: &String| {
         let has_one = adds && wanted.knows(node);
         devices.is_empty() || has_one || devices.iter().any(|device| device.is_for(node))

@@ -33,6 +33,8 @@ pub(super) struct Wanted {
     pub(super) clients: Vec<Network>,
     /// Watchdogs fence.
     pub(super) sbd: bool,
+    /// Nodes that get a copy delete their current data instead of keeping it.
+    pub(super) discard_old: bool,
 }
 
 impl Wanted {
@@ -66,7 +68,7 @@ pub(super) struct Plan {
     pub(super) upgrades: Vec<(String, [String; 2])>,
     /// Nodes that get a copy of the data.
     pub(super) copies: Vec<String>,
-    /// Nodes with data of their own, which are kept beside the new ones.
+    /// Nodes with unrelated data, which is moved away before the cutover. The others keep theirs in place until the copy has arrived.
     pub(super) aside: Vec<String>,
     /// Nodes on which keepalived moves the floating address today.
     pub(super) keepalived: Vec<String>,
@@ -116,7 +118,7 @@ pub(super) fn plan(
             let others = visits.iter().filter(|other| other.node != visit.node);
             let copies = others.filter(|other| !has_copy(wanted, other, serving));
             let copies: Vec<&Visit> = copies.collect();
-            found.extend(servers::apart(&copies, visit, server));
+            found.extend(servers::apart(wanted, &copies, visit, server));
             found.extend(servers::outsider(visits, visit, server));
             found.extend(servers::stopped(visit, server).filter(|_| serving.is_none()));
             let is_used = serving.is_none() || taken;
@@ -182,8 +184,11 @@ fn belongs(wanted: &Wanted, visit: &Visit, serving: Option<&str>) -> bool {
     serving.is_some() && is_ours && wanted.knows(&visit.node) && visit.seen.in_cluster && !visit.seen.only_votes
 }
 
-/// Whether it has data that somebody may want to have back.
+/// Whether it belongs in [`Plan::aside`].
 fn has_own(wanted: &Wanted, visit: &Visit, source: &Visit, serving: Option<&str>) -> bool {
+    if wanted.discard_old {
+        return false;
+    }
     // Where each replicates from the other, somebody may have written to both.
     let is_replica = replicates(visit, source) && !follows(source, visit);
     // What waits for its copy was judged before.

@@ -21,6 +21,7 @@ pub(in crate::operator::setup) fn wanted() -> Wanted {
         adopts: false,
         clients: Vec::new(),
         sbd: false,
+        discard_old: false,
     }
 }
 

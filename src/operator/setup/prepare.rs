@@ -10,6 +10,7 @@ use super::members;
 use super::node::{self, INSTALLED};
 use crate::error::{Error, Result};
 use crate::mysql::adopt;
+use crate::operator::site::Site;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files, process, random};
@@ -151,14 +152,24 @@ pub(super) fn write_members(text: &str) -> Result<()> {
     Ok(())
 }
 
+pub(super) fn has_complete_data() -> Result<bool> {
+    // After an interrupted removal, this node may no longer have a CIB.
+    let resource = Site::find(None, super::QUICK).map_or_else(|_| database(), |site| site.resource);
+    adopt::has_complete_data(&resource, &clock::host_name())
+}
+
 /// Stops the cluster's programs on this node for good, and forgets the cluster. The data stay.
 pub(super) fn leave() -> Result<()> {
+    let is_complete = has_complete_data()?;
     systemctl(&["disable", "--now", HANDOVER, "pacemaker.service", "corosync.service"])?;
     if systemctl(&["is-enabled", "sbd.service"]).is_ok() {
         systemctl(&["disable", "sbd.service"])?;
     }
     put_configuration_aside()?;
-    allow()?;
+    // The distribution's unit would start a server on half of the data.
+    if is_complete {
+        allow()?;
+    }
     adopt::forget_cluster(&database())?;
     [COROSYNC, KEY]
         .iter()

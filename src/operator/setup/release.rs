@@ -16,7 +16,7 @@ use crate::error::{Error, Result};
 use crate::mysql::adopt;
 use crate::operator::site::Site;
 use crate::operator::{Health, pause, screen};
-use crate::sys::files;
+use crate::sys::{clock, files};
 
 const LIMIT: Duration = Duration::from_secs(3600);
 /// The group that both products read, in the file that `baton setup` wrote.
@@ -49,11 +49,41 @@ pub(super) fn all(site: &mut Site, yes: bool) -> Result<Health> {
         .iter()
         .filter_map(|address| Some((of("ip", address)?, of("cidr_netmask", address).unwrap_or_default())));
     let addresses: Vec<(String, String)> = addresses.collect();
-    let ips: Vec<&str> = addresses.iter().map(|(ip, _)| ip.as_str()).collect();
-    let servers = site.nodes();
     let others = members.iter().map(|member| member.name.clone());
     let others: Vec<String> = others.filter(|name| *name != own_name).collect();
-    let (unit, ips) = (product.unit(), ips.join(" and "));
+    let unit = product.unit();
+    let nodes = members::reach(site, &members)?;
+    if let Some(node) = members::with_incomplete_data(site, &nodes)?.first() {
+        screen::say_wrapped("", &format!("{}. Nothing was changed.", incomplete(node)));
+        return Ok(Health::Degraded);
+    }
+    describe(site, unit, &others, &addresses);
+    if !screen::confirm("Go on?", yes)? {
+        return Ok(Health::Degraded);
+    }
+    let release = |addresses| {
+        Task::Release(Release {
+            unit: unit.to_owned(),
+            settings: product.settings_file().display().to_string(),
+            addresses,
+        })
+    };
+    dismiss(site, members, nodes, &others, &release(None))?;
+    let () = Node::here(&own_name).ask(&release(Some(addresses)), LIMIT)?;
+    screen::say(&format!("{own_name} serves the database without a cluster."));
+    Ok(Health::Fine)
+}
+
+fn incomplete(node: &str) -> String {
+    format!(
+        "The data of {node} is incomplete, so no server may start on it. Run `baton rebuild {node}` or `baton remove {node}` first"
+    )
+}
+
+fn describe(site: &Site, unit: &str, others: &[String], addresses: &[(String, String)]) {
+    let (own_name, servers) = (&site.own_name, site.nodes());
+    let ips: Vec<&str> = addresses.iter().map(|(ip, _)| ip.as_str()).collect();
+    let ips = ips.join(" and ");
     let say = |text: String| screen::say_wrapped("  ", &text);
     say(format!(
         "The cluster ends: nothing takes over any more when {own_name} fails."
@@ -87,25 +117,17 @@ pub(super) fn all(site: &mut Site, yes: bool) -> Result<Health> {
             filter::RULES
         ));
     }
-    if !screen::confirm("Go on?", yes)? {
-        return Ok(Health::Degraded);
-    }
-    let release = |addresses| {
-        Task::Release(Release {
-            unit: unit.to_owned(),
-            settings: product.settings_file().display().to_string(),
-            addresses,
-        })
-    };
-    dismiss(site, members, &others, &release(None))?;
-    let () = Node::here(&own_name).ask(&release(Some(addresses)), LIMIT)?;
-    screen::say(&format!("{own_name} serves the database without a cluster."));
-    Ok(Health::Fine)
 }
 
 /// Has the others leave, one after the other. `release`: what a server does for that.
-fn dismiss(site: &mut Site, mut members: Vec<Member>, others: &[String], release: &Task) -> Result<()> {
-    let (servers, mut nodes) = (site.nodes(), members::reach(site, &members)?);
+fn dismiss(
+    site: &mut Site,
+    mut members: Vec<Member>,
+    mut nodes: Vec<Node>,
+    others: &[String],
+    release: &Task,
+) -> Result<()> {
+    let servers = site.nodes();
     // A watchdog resets a node without quorum, whatever Pacemaker's policy says, and one of two when the other one leaves. So the
     // list of nodes stays, and this one gets the majority of the votes.
     let has_watchdogs = site.has_watchdogs();
@@ -136,6 +158,10 @@ fn dismiss(site: &mut Site, mut members: Vec<Member>, others: &[String], release
 pub(super) fn release(release: &Release) -> Result<()> {
     match &release.addresses {
         None => {
+            // A rebuild may have started while the confirmation was waiting.
+            if !prepare::has_complete_data()? {
+                return Err(Error::State(incomplete(&clock::host_name())));
+            }
             prepare::leave()?;
             let file = Path::new(&release.settings);
             let known = files::read(file)?.unwrap_or_default();

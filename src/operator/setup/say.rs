@@ -29,12 +29,6 @@ pub(super) fn describe(wanted: &Wanted, plan: &Plan, serves: bool) {
     for (node, [from, to]) in &plan.upgrades {
         say(format!("{node}: MariaDB is upgraded from {from} to {to}"));
     }
-    for node in &plan.aside {
-        say(format!(
-            "{node}: its own data are kept, in {}/.baton/before-setup-*",
-            plan.server.datadir
-        ));
-    }
     if !serves {
         let product = plan.server.product;
         say(format!(
@@ -69,7 +63,7 @@ pub(super) fn describe(wanted: &Wanted, plan: &Plan, serves: bool) {
         ));
     }
     for node in &plan.copies {
-        say(format!("{node}: gets a copy, while {primary} goes on"));
+        say(replacement(wanted, plan, node));
     }
     if let Some(witness) = &wanted.witness {
         say(format!("{witness}: only votes"));
@@ -82,6 +76,19 @@ pub(super) fn describe(wanted: &Wanted, plan: &Plan, serves: bool) {
         ),
         false => format!("{address}/{prefix} goes where the primary is"),
     });
+}
+
+/// What happens to the data of a node that gets a copy.
+pub(super) fn replacement(wanted: &Wanted, plan: &Plan, node: &str) -> String {
+    let fate = match wanted.discard_old {
+        true => "DELETED (--discard-old)".to_owned(),
+        false => format!("kept in {}/.baton/before-setup-*", plan.server.datadir),
+    };
+    format!(
+        "{node}: its data is replaced by a copy from {}, which stays online. Tables and rows that only {node} has will not be \
+         in the cluster. Its current data is {fate}",
+        plan.primary
+    )
 }
 
 /// What changes for those who use the database today.

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::plan::Visit;
+use super::plan::{Visit, Wanted};
 use crate::mysql::adopt::{Family, Habits, Installed, Product};
 use crate::operator::trouble::Trouble;
 
@@ -75,13 +75,13 @@ pub(super) fn outsider(visits: &[Visit], source: &Visit, server: &Installed) -> 
 }
 
 /// What keeps these nodes from getting a copy of the source's data.
-pub(super) fn apart(copies: &[&Visit], source: &Visit, server: &Installed) -> Vec<Trouble> {
+pub(super) fn apart(wanted: &Wanted, copies: &[&Visit], source: &Visit, server: &Installed) -> Vec<Trouble> {
     if copies.is_empty() {
         return Vec::new();
     }
     let mut found = closed(source, server);
     found.extend([&[source], copies].concat().into_iter().flat_map(unfit));
-    found.extend(copies.iter().flat_map(|copy| beside(copy, source, server)));
+    found.extend(copies.iter().flat_map(|copy| beside(wanted, copy, source, server)));
     found
 }
 
@@ -119,7 +119,7 @@ fn unfit(visit: &Visit) -> Vec<Trouble> {
 }
 
 /// What is wrong with a node that gets a copy of the data.
-fn beside(visit: &Visit, source: &Visit, server: &Installed) -> Vec<Trouble> {
+fn beside(wanted: &Wanted, visit: &Visit, source: &Visit, server: &Installed) -> Vec<Trouble> {
     let mut found = Vec::new();
     let mut add = |problem: String, next: Option<&str>| {
         found.push(Trouble::on(&visit.node, problem, next.map(str::to_owned)));
@@ -146,15 +146,46 @@ fn beside(visit: &Visit, source: &Visit, server: &Installed) -> Vec<Trouble> {
     }
     let Some(own) = own else { return found };
     let needed = server.bytes + server.bytes / 10;
-    // The data of a replica make room for the new ones if they have to, and those that an earlier run has judged.
-    let makes_room = replicates(visit, source) || !own.is_whole;
-    let free = own.free + if makes_room { own.bytes } else { 0 };
+    let free = own.free + if wanted.discard_old { own.bytes } else { 0 };
     if free < needed {
+        let hint = match own.free + own.bytes >= needed {
+            true => {
+                ". Free up space, or add --discard-old to DELETE its current data, including any that no other node has"
+            }
+            false => "",
+        };
         let (free, needed) = (free / MB, needed / MB);
         add(
-            format!("{} has {free} MB left, and the copy needs {needed} MB", own.datadir),
+            format!(
+                "{} has {free} MB left, and the copy needs {needed} MB{hint}",
+                own.datadir
+            ),
             Some(&format!("df -h {}", own.datadir)),
         );
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::operator::setup::plan::plan;
+    use crate::operator::setup::plan::tests::{visits, wanted};
+    use crate::operator::setup::say::replacement;
+
+    #[test]
+    fn a_replica_without_room_for_two_copies_needs_discard_old() {
+        for is_whole in [true, false] {
+            let (mut wanted, mut visits) = (wanted(), visits());
+            let replica = visits[1].seen.server.as_mut().unwrap();
+            replica.schemas = vec!["shop".to_owned()];
+            replica.source = Some("web1".to_owned());
+            (replica.is_replica, replica.is_whole) = (true, is_whole);
+            replica.free = replica.bytes / 2;
+            let refused = plan(&wanted, &visits, None, false).unwrap_err();
+            assert!(refused[0].problem.contains("--discard-old"));
+            wanted.discard_old = true;
+            let plan = plan(&wanted, &visits, None, false).unwrap();
+            assert!(replacement(&wanted, &plan, "web2").contains("DELETED"));
+        }
+    }
 }

@@ -44,7 +44,7 @@ pub(super) fn rivalry(wanted: &Wanted, visits: &[Visit], serving: Option<&str>) 
         .iter()
         .map(|visit| format!("{} has {}", visit.node, schemas(visit).join(", ")));
     Some(format!(
-        "Several nodes have data, and only those of one can stay: {}. Those of the others are kept beside them",
+        "Several nodes have data, and only those of one can stay: {}. Those of the others are kept beside them, unless --discard-old is given",
         each.collect::<Vec<_>>().join("; ")
     ))
 }

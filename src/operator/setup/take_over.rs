@@ -15,8 +15,7 @@ use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files};
 
-/// These may have the password of a fencing device.
-const CONFIGURATION: &str = "/run/baton/setup.crm";
+/// A copy of the CIB, which may contain the password of a fence device. It is in memory, and only root can read it.
 const TRIAL: &str = "/run/baton/setup.xml";
 const FLOATING_IP: &str = "/usr/lib/ocf/resource.d/baton/floating-ip";
 const LOOK: Duration = Duration::from_secs(10);
@@ -88,17 +87,20 @@ fn crmsh(configuration: &str, copy: Option<&str>) -> Result<()> {
     if configuration.is_empty() {
         return Ok(());
     }
-    let file = Path::new(CONFIGURATION);
-    files::private_directory(Path::new(files::RUN_DIRECTORY))?;
-    files::replace(file, configuration.as_bytes())?;
-    let load = Command::new("crm").args(["configure", "load", "update", CONFIGURATION]);
+    let load = Command::new("crm").args(["configure", "load", "update", "-"]);
     let load = match copy {
         Some(copy) => load.variable("CIB_file", copy),
         None => load,
     };
-    let loaded = load.output(Deadline::after(STOP));
-    files::remove(file)?;
-    loaded.map(drop)
+    let output = load.run_with(configuration, Deadline::after(STOP))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    Err(Error::State(format!(
+        "crmsh rejected the configuration ({}): {}",
+        output.status,
+        output.stderr.trim()
+    )))
 }
 
 /// Waits until clients can write on this node.

@@ -30,6 +30,8 @@ pub(super) enum Task {
     },
     /// The same where another agent of the cluster serves the data.
     Adopt(Exchange),
+    /// Answers whether a server can be started on the data.
+    HasCompleteData,
     /// Leaves the cluster.
     Leave,
     /// Goes on without the cluster.
@@ -52,6 +54,7 @@ fn carry_out(task: Task) -> Result<String> {
     match task {
         Task::Look(question) => return crate::operator::shown(&look::look(&question)?),
         Task::Knock(round) => return crate::operator::shown(&firewall::play(&round)),
+        Task::HasCompleteData => return crate::operator::shown(&prepare::has_complete_data()?),
         Task::Change(changes) => changes.iter().try_for_each(Change::carry_out)?,
         Task::TakeOver { former, configuration } => take_over::take_over(&former, &configuration)?,
         Task::Adopt(exchange) => adoption::exchange(&exchange)?,

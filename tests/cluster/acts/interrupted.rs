@@ -6,7 +6,7 @@ use super::rebuild::FORGET_OLD;
 use crate::family::{Words, both};
 use crate::lab::Fault::{Kill, PowerOff};
 use crate::script::Expect::{APrimary, PrimaryOn, Prints, Whole};
-use crate::script::Step::{self, Baton, CleanUp, Expect, Hit, Shell};
+use crate::script::Step::{self, Baton, CleanUp, Expect, Hit, Shell, Sql};
 use crate::script::Who::{Primary, Replica, Sibling};
 
 /// Begins a rebuild, and waits until a condition holds. It is an error if the rebuild ends before.
@@ -42,6 +42,27 @@ const STALL: Words = both(
      ip saddr {sibling} ip protocol tcp quota over 8 mbytes drop; }; }'",
 );
 
+/// A TLS key in the data directory, under a name that only the configuration identifies as a key.
+const KEY_IN_DATADIR: Words = both(
+    "cd /var/lib/mysql && \
+     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=lab -keyout - >identity && chown mysql identity && \
+     printf '[mysqld]\\nssl_cert=%s\\nssl_key=%s\\n' $PWD/identity $PWD/identity >$(echo /etc/mysql/m*.conf.d)/zzz-key.cnf",
+);
+/// Without this privilege, the donor refuses to send a copy.
+const REVOKE: Words = Words {
+    mariadb: "REVOKE RELOAD ON *.* FROM mysql@localhost",
+    mysql: "REVOKE BACKUP_ADMIN ON *.* FROM replica@'%'",
+};
+const GRANT: Words = Words {
+    mariadb: "GRANT RELOAD ON *.* TO mysql@localhost",
+    mysql: "GRANT BACKUP_ADMIN ON *.* TO replica@'%'",
+};
+const DISCARD: Step = Baton(Replica, "rebuild {replica} --from {primary} --yes --discard-old");
+const ONLY_KEY_IS_LEFT: Step = Shell(
+    Replica,
+    both("cd /var/lib/mysql && test -s identity && ! find . /var/tmp -name old -o -name 'baton-clone-*' | grep ."),
+);
+
 pub(super) const ACTS: &[Act] = &[
     Act {
         name: "rebuild-source-lost",
@@ -62,19 +83,38 @@ pub(super) const ACTS: &[Act] = &[
     },
     Act {
         name: "rebuild-without-room",
-        story: "a replica gets new data, and has no room to keep the old ones",
+        story: "a replica has no room to keep its data, which is deleted only with --discard-old and a working donor",
         bound: 3,
         script: &[
             Baton(Replica, "pause {replica} --yes"),
             FORGET_OLD,
             Shell(Replica, both("fallocate --length 300M /var/lib/mysql/app/old")),
+            Shell(Replica, KEY_IN_DATADIR),
             Shell(Replica, ONTO_SMALL_DISK),
             rebuild_until!("grep ended /tmp/rebuild"),
-            rebuild_says(&[both("The old data are DELETED first"), both("ended with 0")]),
+            rebuild_says(&[both("--discard-old"), both("ended with 1")]),
+            Sql(Primary, REVOKE),
+            Expect(Prints(
+                Replica,
+                "baton rebuild {replica} --from {primary} --yes --discard-old",
+                &[
+                    Words {
+                        mariadb: "could not begin its copy",
+                        mysql: "BACKUP_ADMIN",
+                    },
+                    both("exit status 2"),
+                ],
+            )),
+            Shell(Replica, both("test -e /var/lib/mysql/app/old")),
+            Sql(Primary, GRANT),
+            DISCARD,
+            ONLY_KEY_IS_LEFT,
             CleanUp,
             Baton(Replica, "pause {replica} --yes"),
             Shell(Replica, BACK_TO_OLD_DISK),
-            REBUILD,
+            DISCARD,
+            ONLY_KEY_IS_LEFT,
+            Shell(Replica, both("rm /etc/mysql/m*.conf.d/zzz-key.cnf")),
         ],
     },
 ];

@@ -37,7 +37,6 @@ pub(super) const ACTS: &[Act] = &[
                 ],
             )),
             Baton(Replica, "rebuild {replica} --yes"),
-            // Killed, it could not ask any more whether only this node had something.
             Shell(
                 Replica,
                 both("rm -r /var/lib/mysql/.baton/old && ! test -e /var/lib/mysql/.baton/new"),

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::mysql::config::credentials::Login;
 use crate::mysql::connection::{Connection, Statement, quote};
 
 /// Needed on both sides.
 pub(crate) const PLUGIN: &str = "mysql_clone.so";
+const ER_CLONE_DISK_SPACE: u16 = 3873;
 
 /// How a server is started that only fetches data.
 pub(crate) fn helper_options(socket: &Path) -> Vec<String> {
@@ -56,6 +57,21 @@ pub(crate) fn fetch(connection: &mut Connection, host: &str, port: u16, login: &
         )
     };
     connection.run(Statement::hiding(form, login.password.clone().unwrap_or_default()))
+}
+
+/// The size of the donor's data, if [`fetch`] failed for lack of disk space. Only the error message has it.
+pub(crate) fn space_needed(error: &Error) -> Option<u64> {
+    let Error::Sql {
+        code: ER_CLONE_DISK_SPACE,
+        message,
+        ..
+    } = error.cause()
+    else {
+        return None;
+    };
+    let (number, rest) = message.split_once("size is ")?.1.split_once(' ')?;
+    let power = "BKMGTP".find(rest.chars().next()?)?;
+    Some((number.parse::<f64>().ok()? * (1_u64 << (10 * power)) as f64) as u64)
 }
 
 /// The bytes that have arrived, and those that there will be.
