@@ -291,3 +291,11 @@ fn the_address_may_be_the_plug_and_may_be_limited_to_one_ip_version() {
     assert_eq!(monitor.code(), 0);
     assert!(monitor.stderr.contains("no device was checked"), "{}", monitor.stderr);
 }
+
+#[test]
+fn a_board_that_only_allows_force_on_is_powered_on_with_that() {
+    let allowed = r#""ResetType@Redfish.AllowableValues":["ForceOn","ForceOff"],"target""#;
+    let board = Board::answering(|_, _| reply(200, &system("Off").replace(r#""target""#, allowed)));
+    assert_eq!(ask_at(board.port, "reboot", "1", "ssl=0").code(), 0);
+    assert_eq!(board.asked().last().unwrap().body, r#"{"ResetType":"ForceOn"}"#);
+}

@@ -195,6 +195,7 @@ impl FenceDevice for Redfish {
             None => format!("{path}/Actions/ComputerSystem.Reset"),
         };
         let word = match to {
+            State::On if system.allows("ForceOn") && !system.allows("On") => "ForceOn",
             State::On => "On",
             State::Off => "ForceOff",
         };

@@ -26,6 +26,12 @@ impl System {
         self.kind.starts_with("#ComputerSystem.")
     }
 
+    /// Whether the system lists this type of reset.
+    pub(super) fn allows(&self, reset_type: &str) -> bool {
+        let allowed = self.actions["#ComputerSystem.Reset"]["ResetType@Redfish.AllowableValues"].as_array();
+        allowed.is_some_and(|allowed| allowed.iter().any(|listed| listed == reset_type))
+    }
+
     /// What its PowerState proves. On its way is not there yet; paused goes on where it stopped.
     pub(super) fn state(&self) -> Option<State> {
         match self.power_state.as_str()? {
