@@ -31,6 +31,13 @@ pub(crate) fn inserted(
         Family::MariaDb => "mariadb-binlog",
         Family::MySql => "mysqlbinlog",
     };
+    // The one on the PATH may belong to another installation.
+    let beside = daemon::binary(config)?.with_file_name(tool);
+    let tool = if beside.exists() {
+        beside.display().to_string()
+    } else {
+        tool.to_owned()
+    };
     let command = Command::new(tool).args([
         // It must be the first.
         "--no-defaults",
