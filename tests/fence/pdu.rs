@@ -135,8 +135,9 @@ impl Agent {
     /// It answers when it is ready, and until then it is quiet.
     fn wait(&self) {
         let since = Instant::now();
-        loop {
-            let ended = self.ask("monitor", "", "login_timeout=1");
+        // On a busy machine, even a ready agent may need more than a second.
+        for seconds in 1.. {
+            let ended = self.ask("monitor", "", &format!("login_timeout={seconds}"));
             if ended.stderr.is_empty() || ended.stderr.contains("calls itself") {
                 return;
             }
