@@ -33,6 +33,8 @@ impl Promotion {
     pub(crate) fn of(epoch: &Epoch, resource: &str, log: &str) -> Promotion {
         let former = epoch.former.as_deref().unwrap_or_default();
         let marks = Reader::new(resource).marks(log, &epoch.node, clock::month());
+        let mut phases = phases(&marks, former);
+        phases.retain(|(_, phase)| epoch.proven || phase != PROVEN);
         Promotion {
             epoch: epoch.number,
             at: epoch.opened_at.clone(),
@@ -40,7 +42,7 @@ impl Promotion {
             to: epoch.node.clone(),
             cause: epoch.cause.clone(),
             proven: epoch.proven,
-            phases: phases(&marks, former),
+            phases,
         }
     }
 
@@ -52,6 +54,7 @@ impl Promotion {
 }
 
 const PLANNED: &str = "a switchover was asked for";
+const PROVEN: &str = "nothing was missing";
 const PROMOTED: &str = "the new primary took writes";
 const REACHED: &str = "the address was there";
 
@@ -65,7 +68,7 @@ fn meaning(mark: &Mark, former: &str) -> Option<(&'static str, bool)> {
         "fence asked" => ("fencing was asked for", false),
         "fenced" if what.ends_with(": OK") => ("the lost node was proven off", false),
         "reported" => ("the replicas had reported", false),
-        "promoting" if what.starts_with("safety proven") => ("nothing was missing", false),
+        "promoting" if what.starts_with("safety proven") => (PROVEN, false),
         "promoted" => (PROMOTED, false),
         "address up" if what.starts_with("0 ") => (REACHED, false),
         _ => return None,
@@ -142,6 +145,20 @@ Dec 19 17:41:03.000 n2 baton-mysql(db)[2204] info: something else";
         let times: Vec<u64> = phases.iter().map(|(millis, _)| *millis).collect();
         assert_eq!(times, [0, 300, 500, 700], "{phases:?}");
         assert_eq!(phases[0].1, "the server had failed");
+    }
+
+    #[test]
+    fn only_a_proven_promotion_says_that_nothing_was_missing() {
+        let log = LOG.replace("phase report position", "phase prove");
+        for proven in [true, false] {
+            let epoch = Epoch {
+                proven,
+                former: Some("n1".to_owned()),
+                ..crate::mysql::decide::tests::epoch("n2", 2, "")
+            };
+            let phases = Promotion::of(&epoch, "db", &log).phases;
+            assert_eq!(phases.iter().any(|(_, phase)| phase == PROVEN), proven);
+        }
     }
 
     #[test]
