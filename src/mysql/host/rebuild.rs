@@ -2,7 +2,8 @@
 
 use super::{Host, directory};
 use crate::error::{Error, Result};
-use crate::mysql::node::ClusterState;
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::state::Cure;
 use crate::sys::{command, files};
 
@@ -14,6 +15,10 @@ impl Host<'_> {
     pub(crate) fn rebuild_unasked(&self) -> Result<()> {
         let cure = self.condition.borrow().as_ref().and_then(|condition| condition.cure);
         if !self.config.rebuilds || cure != Some(Cure::Rebuild) || !self.is_time("rebuild")? {
+            return Ok(());
+        }
+        // An import may still be running, and the rest of it would be missing from the copy.
+        if self.record()?.broken_history(self.epoch()?.as_ref()) == Some(Reason::OlderGeneration) {
             return Ok(());
         }
         let path = directory(self.instance()).join("rebuild.log");
