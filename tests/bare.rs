@@ -178,7 +178,7 @@ fn become_a_cluster(count: usize, flavour: &str) {
     let client = if flavour == "sid" { "mysql" } else { "mariadb" };
     data::start_replica_with_own_table(&nodes, client);
     let setup = setup(count).replace(" --without-drill", "");
-    data::check_dry_run(&nodes, &setup);
+    data::check_dry_run(&nodes, &setup, client);
     let began = Instant::now();
     let told = nodes.type_there(&setup);
     let (confirmation, _) = told.split_once("Packages and settings").unwrap();

@@ -77,6 +77,8 @@ pub(crate) struct Habits {
     pub(crate) replicas: Vec<String>,
     /// Accounts that may log in on this machine only.
     pub(crate) local_accounts: Vec<String>,
+    #[serde(default)]
+    pub(crate) memory_tables: Vec<String>,
 }
 
 impl Installed {
@@ -238,6 +240,11 @@ fn habits(config: &Config) -> Result<Habits> {
         sessions: sessions.iter().filter_map(session).collect(),
         in_galera: variable("wsrep_on") == "ON",
         replicas: replicas.map(|(host, _)| host.to_owned()).collect(),
+        memory_tables: tables::in_memory(config)
+            .unwrap_or_default()
+            .iter()
+            .map(tables::Table::quoted)
+            .collect(),
         local_accounts: local.map(str::to_owned).collect(),
     })
 }

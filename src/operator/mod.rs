@@ -147,7 +147,7 @@ enum Command {
     },
     /// Replace the data of a node by a copy of another one's, while that goes on
     Rebuild(rebuild::Options),
-    /// Mend a replica that stopped at a row which it has already
+    /// Fix a duplicate key, errant transactions that changed no row, or unreadable state
     Repair {
         node: String,
         #[command(flatten)]

@@ -53,10 +53,21 @@ pub(super) fn start_replica_with_own_table(nodes: &Nodes, client: &str) {
 
 pub(super) const ANNOUNCEMENT: &str = "Tables and rows that only n2 has will not be in the cluster. Its current data is kept in /var/lib/mysql/.baton/before-setup-*";
 
-pub(super) fn check_dry_run(nodes: &Nodes, setup: &str) {
+pub(super) fn check_dry_run(nodes: &Nodes, setup: &str, client: &str) {
+    sql(nodes, "n1", client, "CREATE TABLE shop.cache (id INT) ENGINE=MEMORY");
     let dry_run = setup.replace("backend=", &format!("password={SECRET} backend=")) + " --dry-run";
     let step = format!("{ANNOUNCEMENT} baton rebuild n2");
-    expect(nodes, &dry_run, 0, &[&step, r#"password="***" backend="docker""#]);
+    expect(
+        nodes,
+        &dry_run,
+        0,
+        &[
+            &step,
+            r#"password="***" backend="docker""#,
+            "ALTER TABLE `shop`.`cache` ENGINE=InnoDB",
+        ],
+    );
+    sql(nodes, "n1", client, "DROP TABLE shop.cache");
     for command in [setup, "baton add n3"] {
         expect(
             nodes,

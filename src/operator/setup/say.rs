@@ -118,6 +118,13 @@ fn for_clients(wanted: &Wanted, plan: &Plan) -> Vec<String> {
             local.join(", ")
         ));
     }
+    if let Some(first) = habits.memory_tables.first() {
+        lines.push(format!(
+            "{primary}: MEMORY tables are not copied, and break replication after every restart: {}. Convert each one \
+             first: ALTER TABLE {first} ENGINE=InnoDB",
+            habits.memory_tables.join(", ")
+        ));
+    }
     lines.extend(plan.other_replicas.iter().map(|host| {
         format!("{primary}: {host} replicates from it, and is no node: have it replicate from {address} afterwards")
     }));
