@@ -12,7 +12,6 @@ use crate::mysql::config::Config;
 use crate::mysql::config::credentials::{Credentials, Password};
 use crate::mysql::dialect::mysql::persisted;
 use crate::mysql::server::daemon;
-use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
@@ -31,13 +30,7 @@ type Setting = (String, String);
 /// # Errors
 /// When the server cannot read its option files.
 pub(super) fn find(config: &Config) -> Result<Vec<PathBuf>> {
-    let defaults_file = config.config.iter();
-    let defaults = Command::new(daemon::binary(config)?.display().to_string())
-        .args(defaults_file.map(|file| format!("--defaults-file={}", file.display())))
-        .args(["--print-defaults"])
-        .under(&daemon::account(config)?)
-        .output(Deadline::after(TIMEOUT))?;
-    let options = format!("{defaults} {}", config.additional.join(" "));
+    let options = daemon::configured_options(config, Deadline::after(TIMEOUT))?;
     let mut paths = server_files(&config.datadir, &options);
     paths.extend(config.config.clone());
     paths.extend(agent_files(&config.admin));

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
 use super::config::{self, Config, PARAMS};
-use super::dialect::{Family, Product};
+use super::dialect::{self, Family, Product};
 use super::host::{Host, fact};
 use super::node::{ClusterState, Store};
 use super::server::tables::{self, Table};
@@ -247,8 +247,8 @@ fn check_before_discarding(config: &Config, own: Product, from: &str) -> Result<
         // The source has the same tables as its replica.
         return refuse_empty(&tables::not_crash_safe(&config.datadir));
     }
-    let row = connect::remote_connection(config, from, SILENCE)?.row("SELECT VERSION() AS version")?;
-    check_same_series(own, Product::identify(row.text(&["version"])?)?, from)
+    let donor = dialect::product(&mut connect::remote_connection(config, from, SILENCE)?)?;
+    check_same_series(own, donor, from)
 }
 
 fn check_same_series(own: Product, donor: Product, from: &str) -> Result<()> {

@@ -252,6 +252,21 @@ fn startup_output(config: &Config, account: &Account) -> Result<File> {
     }
 }
 
+/// The options from all option files and from `additional_parameters`. They may contain passwords.
+pub(crate) fn configured_options(config: &Config, deadline: Deadline) -> Result<String> {
+    let printed = Command::new(binary(config)?.display().to_string())
+        .args(
+            config
+                .config
+                .iter()
+                .map(|file| format!("--defaults-file={}", file.display())),
+        )
+        .args(["--print-defaults"])
+        .under(&account(config)?)
+        .output(deadline)?;
+    Ok(format!("{printed} {}", config.additional.join(" ")))
+}
+
 /// The last errors of the server's log, for an exit reason.
 pub(crate) fn log_tail(config: &Config) -> String {
     let text = files::tail(&config.log, 4096).unwrap_or_default();

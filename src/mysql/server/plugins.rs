@@ -1,10 +1,8 @@
 //! Reconciles the MySQL plugins that baton loads with those that the server has already.
 
 use super::daemon;
-use crate::error::Result;
 use crate::mysql::config::Config;
 use crate::ocf::log;
-use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
 /// The semi-synchronous plugins from before 8.0.26 conflict with the current ones: if both are loaded, neither starts. These
@@ -14,7 +12,7 @@ const DISABLE_OLD: [&str; 2] = ["--loose-rpl-semi-sync-master=OFF", "--loose-rpl
 /// Disables the old plugins, and drops the launch options that would load a library twice, which the server logs as an error.
 pub(super) fn reconcile(options: &mut Vec<String>, config: &Config, deadline: Deadline) {
     options.extend(DISABLE_OLD.map(str::to_owned));
-    match configured_options(config, deadline) {
+    match daemon::configured_options(config, deadline) {
         Ok(printed) => {
             for library in libraries(&printed) {
                 options.retain(|option| option.strip_prefix("--plugin-load-add=") != Some(library));
@@ -23,21 +21,6 @@ pub(super) fn reconcile(options: &mut Vec<String>, config: &Config, deadline: De
         // The launch reports what is wrong with the option files.
         Err(error) => log::debug(&format!("cannot list the configured plugins: {error}")),
     }
-}
-
-/// The options from all option files and from `additional_parameters`. They may contain passwords.
-fn configured_options(config: &Config, deadline: Deadline) -> Result<String> {
-    let printed = Command::new(daemon::binary(config)?.display().to_string())
-        .args(
-            config
-                .config
-                .iter()
-                .map(|file| format!("--defaults-file={}", file.display())),
-        )
-        .args(["--print-defaults"])
-        .under(&daemon::account(config)?)
-        .output(deadline)?;
-    Ok(format!("{printed} {}", config.additional.join(" ")))
 }
 
 /// The libraries that these options load. `plugin-load` replaces the list, `plugin-load-add` extends it.
