@@ -95,3 +95,20 @@ fn a_skipped_transaction_is_noticed_and_a_restarted_applier_is_not() {
     eventually("row 9", SOON, || lab.ids(N2).contains(&9).then_some(()));
     lab.promote_replica().expect(1).says(&["skipped transactions", "gap"]);
 }
+
+/// A restart clears the statement counters, so on MySQL only the sample shows that the relay log has lost its end.
+#[test]
+fn a_backlog_that_vanishes_without_a_statement_is_noticed() {
+    let lab = Lab::pair();
+    let relay_log = lab.server(N2).datadir().join(lab.status(N2, "Relay_Log_File"));
+    let relay_log = std::fs::File::options().write(true).open(relay_log).unwrap();
+    let length = relay_log.metadata().unwrap().len();
+    let _reader = lab.sql(N2, "LOCK TABLES app.t READ");
+    lab.write_rows(6..=10);
+    lab.monitor(N2);
+    lab.power_off_primary();
+    lab.server(N2).crash();
+    relay_log.set_len(length).unwrap();
+    lab.transition().stop(&[N2]).start(&[N2]).carry_out();
+    lab.promote_replica().expect(1).says(&["n2 may have lost them"]);
+}
