@@ -155,11 +155,11 @@ fn who_may_not_switch_switches_nothing() {
     for (more, word) in [
         ("password=wrong", "check ip, username, password and cipher"),
         ("username=nobody", "check ip, username, password and cipher"),
-        ("username=guest\nprivlvl=user", "check privlvl"),
+        ("username=guest\nprivlvl=user\npower_timeout=10", "check privlvl"),
         ("plug=n1,n2", "must be one node"),
         ("cipher=0", "1 or greater"),
     ] {
-        let ended = board.ask("off", &format!("{more}\npower_timeout=2"));
+        let ended = board.ask("off", &format!("power_timeout=2\n{more}"));
         assert_eq!(ended.code(), 1, "{more}");
         assert!(ended.stderr.contains(word), "{more}: {}", ended.stderr);
         assert!(ended.took < Duration::from_secs(15), "{:?}", ended.took);

@@ -13,6 +13,11 @@ done
 mapfile -t variables < <(for column in "$state" "$switch" "$label"; do
     for ((outlet = 1; outlet <= count; outlet++)); do echo "$column.$outlet"; done
 done | sort --version-sort)
+# A walk asks for the successor of each variable, and a search for each would take too long on a busy machine.
+declare -A successor
+for ((index = 1; index < ${#variables[@]}; index++)); do
+    successor[${variables[index - 1]}]=${variables[index]}
+done
 
 # Whether the first name stands after the second one.
 after() {
@@ -83,9 +88,9 @@ while read -r word; do
         get) read -r oid && show "$oid" ;;
         getnext)
             read -r oid
-            found=
+            found=${successor[$oid]:-}
             for variable in "${variables[@]}"; do
-                if after "$variable" "$oid"; then
+                if [[ -z $found ]] && after "$variable" "$oid"; then
                     found=$variable
                     break
                 fi

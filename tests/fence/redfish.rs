@@ -38,7 +38,9 @@ fn an_unknown_system_is_not_off() {
         ("000001", "status 307"),
     ] {
         for action in ["off", "reboot", "status"] {
-            let ended = emulator.ask(action, plug, "power_timeout=1");
+            // Only the redirect is retried until the timeout.
+            let limit = if word == "status 307" { "power_timeout=1" } else { "" };
+            let ended = emulator.ask(action, plug, limit);
             assert_eq!(ended.code(), 1, "{action} {plug}");
             assert!(ended.stderr.contains(word), "{}", ended.stderr);
         }
