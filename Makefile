@@ -87,7 +87,7 @@ test-versions: ## the server and replication tests on MySQL 8.0 and 8.4 and Mari
 	tests/with-mysql 8.0 on_mysql --quiet
 
 test-more: packages test-versions ## what `make test` leaves out: other server versions, more acts and tests with MySQL, gigabytes, more set-ups, packages on a running cluster (FROM=commit: the older version)
-	tests/in-lab sid replication --quiet decisions::
+	tests/in-lab sid replication --quiet decisions:: observation::
 	tests/in-lab trixie replication statements:: --ignored
 	tests/with-mysql 8.4 replication statements:: --ignored
 	cargo test --quiet --test cluster -- more 3

@@ -74,6 +74,7 @@ impl Act {
             (Family::MySql, _) if WITH_ANY_SERVER.contains(&self.name) => None,
             _ if interrupted::ACTS.iter().any(|act| act.name == self.name) => Some(Occasion::NowAndThen),
             _ if upgrade::ACTS.iter().any(|act| act.name == self.name) => Some(Occasion::NowAndThen),
+            _ if VARIANTS.contains(&self.name) => Some(Occasion::NowAndThen),
             (_, 2) if COMMANDS.contains(&self.name) => Some(Occasion::NowAndThen),
             (Family::MySql, 3) if WITH_BOTH_SERVERS.contains(&self.name) => Some(Occasion::EveryRun),
             (Family::MySql, _) => Some(Occasion::NowAndThen),
@@ -135,6 +136,19 @@ const LET_REPLICA_COME: Step = Cluster("crm_resource --clear --resource db-clone
 
 /// The acts of the demonstration, in this order. They need no third node: every run plays them on two, and with MySQL on three.
 pub(crate) const DEMO: [&str; 4] = ["server-killed", "power-off", "switchover", "server-frozen"];
+/// Close variants of acts that every run plays.
+const VARIANTS: [&str; 10] = [
+    "two-servers-killed-without-writes",
+    "switchover-one-way",
+    "cluster-shut-down-primary-stays-away",
+    "only-backlog-is-complete",
+    "applier-broken",
+    "replica-crashed-with-primary",
+    "outage-primary-comes-last",
+    "errant-replica-has-more",
+    "fencing-only-by-the-target",
+    "addresses-server-killed",
+];
 /// Acts about the commands of `baton` that need no third node either.
 const COMMANDS: [&str; 10] = [
     "baton-switchover",
@@ -150,7 +164,7 @@ const COMMANDS: [&str; 10] = [
 ];
 /// Acts about what each family of servers does in its own way: every run plays them with both, on three nodes. What needs no
 /// Pacemaker, tests/server and tests/replication find out with both.
-pub(crate) const WITH_BOTH_SERVERS: [&str; 21] = [
+pub(crate) const WITH_BOTH_SERVERS: [&str; 16] = [
     "server-killed",
     "server-frozen",
     "power-off",
@@ -158,19 +172,14 @@ pub(crate) const WITH_BOTH_SERVERS: [&str; 21] = [
     "switchover-to-lagging-replica",
     "demoted-while-commits-wait",
     "duplicate-key-repaired",
-    "applier-waits-for-a-lock",
     "replication-restarted-by-hand",
     "crash-with-unsynced-logs",
     "restarted-without-its-tail",
     "restarted-by-somebody-else",
     "last-replica-lost",
-    "primary-isolated",
     "binary-logs-purged",
-    "replication-account-requires-tls",
     "disk-full",
     "rebuild-interrupted",
-    "data-gone",
-    "cluster-shut-down",
     "outage-former-primary-has-a-tail",
 ];
 /// Acts about what does not depend on the family of the server, or is MariaDB's alone: the tests play them with that.
