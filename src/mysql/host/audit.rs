@@ -47,7 +47,8 @@ impl Host<'_> {
         {
             self.note_skipped(filter)?;
         }
-        if record.role == Role::Primary && record.generation > 0 {
+        // Only once for each break: the statement would block behind a backup, and the monitor with it.
+        if record.role == Role::Primary && self.record()?.generation > record.generation {
             self.resume_sequence(server);
         }
         if earlier.as_ref() != Some(&now) {
