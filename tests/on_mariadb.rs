@@ -20,6 +20,9 @@ mod load;
 #[path = "replication/relay.rs"]
 mod relay;
 #[allow(dead_code, reason = "tests/replication uses all of it")]
+#[path = "replication/semi_sync.rs"]
+mod semi_sync;
+#[allow(dead_code, reason = "tests/replication uses all of it")]
 #[path = "replication/transition.rs"]
 mod transition;
 

@@ -22,6 +22,8 @@ mod load;
 mod pair;
 #[path = "replication/relay.rs"]
 mod relay;
+#[path = "replication/semi_sync.rs"]
+mod semi_sync;
 #[path = "replication/sql.rs"]
 mod sql;
 #[path = "replication/transition.rs"]

@@ -12,8 +12,9 @@ use crate::support::server::Server;
 fn what_an_agent_with_the_documented_privileges_does_and_sees() {
     let lab = Lab::of(Server::administered).serve();
     check(&lab, they_suffice_for_elections);
-    check(&lab, a_replica_that_leaves_something_out_says_so);
     check(&lab, a_disk_that_nobody_may_test_is_a_weakness_that_names_the_grant);
+    // Last: only a rebuild makes n2 acknowledge again.
+    check(&lab, a_replica_that_leaves_something_out_says_so);
 }
 
 /// n3 is primary after that.
@@ -40,6 +41,7 @@ fn they_suffice_for_elections(lab: &Lab) {
     lab.await_follows(N1, N3);
     lab.transition().start(&[N2]).carry_out();
     lab.await_rejoined(N2, N3);
+    lab.monitor_until_ackers(N3, 2);
     lab.same_rows(&[N3, N1, N2]);
     for node in [N1, N2, N3] {
         let log = std::fs::read_to_string(lab.log(node)).unwrap();
@@ -55,6 +57,7 @@ fn a_replica_that_leaves_something_out_says_so(lab: &Lab) {
     let says = ["replicate_wild_ignore_table=app.scratch%"];
     lab.await_applier(N2, "Yes");
     lab.monitor(N2).warns(0, &says);
+    lab.monitor_until_ackers(N3, 1);
     let level_10 = lab.call(N2).env("OCF_CHECK_LEVEL", "10");
     level_10.run("validate-all").expect(190).says(&says);
     let bounded = lab.call(N2).meta("interval", "1000").param("loss", "bounded");
@@ -63,7 +66,6 @@ fn a_replica_that_leaves_something_out_says_so(lab: &Lab) {
 
 /// The agent's account may not write, so nothing would show that the disk hangs.
 fn a_disk_that_nobody_may_test_is_a_weakness_that_names_the_grant(lab: &Lab) {
-    lab.await_ackers(N3, 2);
     lab.monitor(N3).expect(8);
     let mends = "GRANT CREATE, SELECT, INSERT, UPDATE, DELETE ON baton.* TO baton@localhost";
     write_unlogged(

@@ -1,11 +1,10 @@
 //! A broken replica can be repaired, and becomes primary with what it has received if the primary is lost for good.
 
-use mysql::prelude::Queryable;
 use nix::fcntl::{Flock, FlockArg};
 
 use crate::broken::{stop_at_row, write_logged, write_unlogged};
 use crate::lab::{Lab, N1, N2, N3};
-use crate::sql::{either, is_mariadb};
+use crate::sql::is_mariadb;
 use crate::support::family::family;
 use crate::support::server::SOON;
 use crate::support::{check, eventually};
@@ -42,19 +41,8 @@ fn errant_maintenance_is_removed_from_the_history(lab: &Lab) {
         "{said}"
     );
     lab.same_rows(&[N1, N2]);
-    eventually("an ACK from the repaired replica", SOON, || {
-        lab.monitor(N2).expect(0);
-        lab.monitor(N1);
-        let status: Option<(String, String)> = lab
-            .server(N2)
-            .root()
-            .query_first(either(
-                "SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'",
-                "SHOW STATUS LIKE 'Rpl_semi_sync_replica_status'",
-            ))
-            .unwrap();
-        (status?.1 == "ON").then_some(())
-    });
+    lab.monitor(N2).expect(0);
+    lab.monitor_until_ackers(N1, 1);
 }
 
 /// A colleague fixes the row after the repair has shown it.

@@ -338,16 +338,6 @@ impl Lab {
         self.await_status(node, family().applier, state);
     }
 
-    /// Until so many replicas that acknowledge are connected, from this node's point of view.
-    #[track_caller]
-    pub(crate) fn await_ackers(&self, node: usize, count: u64) {
-        let clients = format!("SHOW GLOBAL STATUS LIKE '{}'", family().clients);
-        eventually(&format!("{count} ackers of {}", NAMES[node]), SOON, || {
-            let row: Option<(String, u64)> = self.server(node).root().query_first(&clients).unwrap();
-            (row?.1 == count).then_some(())
-        });
-    }
-
     /// This node has received all that `source`, which it followed from the beginning, has in its binary log.
     #[track_caller]
     pub(crate) fn await_received(&self, node: usize, source: usize) {

@@ -63,6 +63,8 @@ pub(crate) struct Family {
     /// The variable by which a replica acknowledges, and the status variable that counts such replicas.
     pub(crate) acknowledge: &'static str,
     pub(crate) clients: &'static str,
+    /// The status variable that shows whether a replica's current connection is semi-synchronous.
+    pub(crate) sends_acks: &'static str,
     /// The status variable that counts commits which wait for an acknowledgement.
     pub(crate) waiting: &'static str,
     /// The command, as the process list names it, that sends the binary log to a replica.
@@ -138,6 +140,7 @@ const MARIADB: Family = Family {
     net_timeout: "slave_net_timeout",
     acknowledge: "rpl_semi_sync_slave_enabled",
     clients: "Rpl_semi_sync_master_clients",
+    sends_acks: "Rpl_semi_sync_slave_status",
     waiting: "Rpl_semi_sync_master_wait_sessions",
     dump: "Binlog Dump",
     backup_locks: &["BACKUP STAGE START", "BACKUP STAGE BLOCK_COMMIT"],
@@ -209,6 +212,7 @@ const MYSQL: Family = Family {
     net_timeout: "replica_net_timeout",
     acknowledge: "rpl_semi_sync_replica_enabled",
     clients: "Rpl_semi_sync_source_clients",
+    sends_acks: "Rpl_semi_sync_replica_status",
     waiting: "Rpl_semi_sync_source_wait_sessions",
     dump: "Binlog Dump GTID",
     backup_locks: &["LOCK INSTANCE FOR BACKUP"],
