@@ -30,12 +30,15 @@ fn stop_ends_a_second_server_that_waits_for_the_data() {
     assert!(second.try_wait().unwrap().is_some(), "it goes on with the data");
 }
 
-/// Holds the lock of the data for a while before it becomes the server, as one that recovers does, without a socket.
-const RECOVERING: &str = "import fcntl, os, sys, time\n\
+/// Holds the lock of the data for a while before it becomes the server, as one that recovers does. It accepts no connections yet,
+/// but has an unrelated socket, as during a name lookup or with a key management plugin.
+const RECOVERING: &str = "import fcntl, os, socket, sys, time\n\
+    unrelated = socket.socket(socket.AF_UNIX)\n\
+    unrelated.set_inheritable(True)\n\
     tablespace = open(sys.argv[1], 'r+')\n\
     os.set_inheritable(tablespace.fileno(), True)\n\
     fcntl.lockf(tablespace, fcntl.LOCK_EX)\n\
-    time.sleep(1)\n\
+    time.sleep(2)\n\
     os.execv(sys.argv[2], sys.argv[2:])";
 
 /// The server of somebody else.
@@ -61,6 +64,15 @@ fn recovering(server: &Server) -> Child {
     command.args(theirs(server)).stderr(Stdio::null()).spawn().unwrap()
 }
 
+/// Waits until the process holds the lock on the data, or is blocked on it.
+fn await_lock_request(process: &Child) {
+    let request = format!("WRITE {} ", process.id());
+    eventually("the lock request of the recovering server", SOON, || {
+        let locks = std::fs::read_to_string("/proc/locks").unwrap();
+        locks.contains(&request).then_some(())
+    });
+}
+
 /// MariaDB that hears of its end too early never ends.
 #[test]
 fn stop_ends_a_server_that_has_just_begun() {
@@ -81,12 +93,7 @@ fn stop_ends_a_server_that_has_just_begun() {
 fn stop_ends_a_server_that_gets_the_data_from_the_first() {
     let server = Server::started();
     let mut second = recovering(&server);
-    let own = format!(" {} ", second.id());
-    let waits = |line: &str| line.contains("-> POSIX") && line.contains(&own);
-    let locks = || std::fs::read_to_string("/proc/locks").unwrap();
-    eventually("a second server that waits for the data", SOON, || {
-        locks().lines().any(waits).then_some(())
-    });
+    await_lock_request(&second);
     server.call().run("stop").expect(0).within(Duration::from_secs(30));
     assert!(second.try_wait().unwrap().is_some(), "it has the data");
 }
@@ -97,15 +104,13 @@ fn demote_lets_a_server_recover_that_somebody_started() {
     let server = Server::promoted();
     server.crash();
     let mut recovering = recovering(&server);
-    eventually("the lock of the recovering server", SOON, || {
-        holds_data(&server).then_some(())
-    });
+    await_lock_request(&recovering);
     // A busy machine takes its time for the start.
-    server.promotable().param("hang_timeout", "60s").run("demote").expect(0);
+    let demoted = server.promotable().param("hang_timeout", "60s").run("demote").expect(0);
     assert_eq!(
         server.pid(),
         Some(recovering.id().cast_signed()),
-        "it must not be killed"
+        "it must not be killed: {demoted:#?}"
     );
     assert!(server.read_only());
     server.crash();

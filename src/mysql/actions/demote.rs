@@ -74,11 +74,11 @@ fn look(resource: &Resource<'_>) -> Result<Seen> {
     }
 }
 
-/// A server without a socket recovers from a crash, and serves no client. It must not be killed: a MariaDB server that is killed
+/// A server that does not listen on its socket yet is in crash recovery. It must not be killed: a MariaDB server that is killed
 /// while it truncates its binary log never starts again ("Found N prepared transactions!"). Returns whether it was recovering.
 fn await_recovery(resource: &Resource<'_>, process: &Process) -> bool {
     let patience = resource.context.deadline.within(resource.config.hang_timeout);
-    let recovers = || process.is_alive() && process.sockets().is_empty();
+    let recovers = || process.is_alive() && !process.listens_on(&resource.config.socket);
     let was_recovering = recovers();
     while recovers() && !patience.expired() {
         patience.pause(STEP);
