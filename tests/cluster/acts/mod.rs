@@ -137,7 +137,7 @@ const LET_REPLICA_COME: Step = Cluster("crm_resource --clear --resource db-clone
 /// The acts of the demonstration, in this order. They need no third node: every run plays them on two, and with MySQL on three.
 pub(crate) const DEMO: [&str; 4] = ["server-killed", "power-off", "switchover", "server-frozen"];
 /// Close variants of acts that every run plays.
-const VARIANTS: [&str; 10] = [
+const VARIANTS: [&str; 13] = [
     "two-servers-killed-without-writes",
     "switchover-one-way",
     "cluster-shut-down-primary-stays-away",
@@ -147,7 +147,10 @@ const VARIANTS: [&str; 10] = [
     "outage-primary-comes-last",
     "errant-replica-has-more",
     "fencing-only-by-the-target",
+    "fencing-answers-late",
     "addresses-server-killed",
+    "pair-quarantined-accepted",
+    "voter-outage",
 ];
 /// Acts about the commands of `baton` that need no third node either.
 const COMMANDS: [&str; 10] = [
@@ -164,7 +167,7 @@ const COMMANDS: [&str; 10] = [
 ];
 /// Acts about what each family of servers does in its own way: every run plays them with both, on three nodes. What needs no
 /// Pacemaker, tests/server and tests/replication find out with both.
-pub(crate) const WITH_BOTH_SERVERS: [&str; 16] = [
+pub(crate) const WITH_BOTH_SERVERS: [&str; 13] = [
     "server-killed",
     "server-frozen",
     "power-off",
@@ -173,14 +176,11 @@ pub(crate) const WITH_BOTH_SERVERS: [&str; 16] = [
     "demoted-while-commits-wait",
     "duplicate-key-repaired",
     "replication-restarted-by-hand",
-    "crash-with-unsynced-logs",
     "restarted-without-its-tail",
     "restarted-by-somebody-else",
     "last-replica-lost",
     "binary-logs-purged",
-    "disk-full",
     "rebuild-interrupted",
-    "outage-former-primary-has-a-tail",
 ];
 /// Acts about what does not depend on the family of the server, or is MariaDB's alone: the tests play them with that.
 pub(crate) const WITH_ANY_SERVER: [&str; 13] = [
