@@ -17,6 +17,9 @@ mod lab;
 #[path = "replication/load.rs"]
 mod load;
 #[allow(dead_code, reason = "tests/replication uses all of it")]
+#[path = "replication/pair.rs"]
+mod pair;
+#[allow(dead_code, reason = "tests/replication uses all of it")]
 #[path = "replication/relay.rs"]
 mod relay;
 #[allow(dead_code, reason = "tests/replication uses all of it")]
@@ -28,6 +31,8 @@ mod transition;
 
 #[path = "on_mariadb/accounts.rs"]
 mod accounts;
+#[path = "on_mariadb/domains.rs"]
+mod domains;
 #[path = "on_mariadb/facts.rs"]
 mod facts;
 #[path = "on_mariadb/recovery.rs"]

@@ -20,6 +20,13 @@ pub(crate) fn backlog_vanished(earlier: &Sample, now: &Sample, server: &Server) 
         && !now.executed.reaches(&earlier.backlog)
 }
 
+/// Whether the source sent sequence numbers that this MariaDB replica had already executed. It cannot apply such transactions,
+/// and its positions do not show them as pending. A restart of replication only goes back as far as the executed position.
+pub(crate) fn received_reused_gtids(earlier: &Sample, now: &Sample) -> bool {
+    let is_reused = |gtid| earlier.last_received.is_past(gtid) && earlier.executed.list.is_past(gtid);
+    now.source.is_some() && now.source == earlier.source && now.last_received.iter().any(is_reused)
+}
+
 /// Skipping a transaction requires a stopped applier, so the binary log is only read after one.
 pub(crate) fn may_have_skipped(earlier: &Sample, now: &Sample) -> bool {
     let ran_throughout = earlier.applier_thread.is_some() && earlier.applier_thread == now.applier_thread;

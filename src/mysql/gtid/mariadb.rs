@@ -67,6 +67,12 @@ impl GtidList {
             .sum()
     }
 
+    /// Whether this list has a higher sequence number in that GTID's domain.
+    pub(crate) fn is_past(&self, gtid: Gtid) -> bool {
+        self.iter()
+            .any(|own| own.domain == gtid.domain && own.sequence > gtid.sequence)
+    }
+
     /// The form for `SET gtid_binlog_state`, which takes the last GTID of each domain for the newest.
     pub(crate) fn in_log_order(&self) -> String {
         let mut gtids: Vec<Gtid> = self.iter().collect();

@@ -9,7 +9,9 @@ use super::Host;
 use super::locks::Guarded;
 use crate::error::{Error, Result};
 use crate::mysql::decide::ackers::{ClusterEpoch, compare_epochs};
-use crate::mysql::decide::audit::{backlog_vanished, binlog_was_reset, count_skipped, may_have_skipped};
+use crate::mysql::decide::audit::{
+    backlog_vanished, binlog_was_reset, count_skipped, may_have_skipped, received_reused_gtids,
+};
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{ClusterState, LocalServer, Store};
 use crate::mysql::server::{log_events, log_files};
@@ -107,6 +109,10 @@ impl Host<'_> {
         if !server.gtids.resume_position().reaches(&earlier.executed) {
             let (from, to) = (&earlier.executed, &now.executed);
             return self.note_break(record, &format!("the GTID position went back from '{from}' to '{to}'"));
+        }
+        if received_reused_gtids(earlier, now) {
+            let (from, to) = (&earlier.last_received, &now.last_received);
+            return self.note_skipped(&format!("the GTIDs from its source went back from '{from}' to '{to}'"));
         }
         // A receiver acknowledges and discards events with its own server ID. The IDs are only compared when it connects.
         if server.skips_own_transactions && earlier.server_id != now.server_id {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Record, Server};
 use crate::mysql::gtid::Position;
+use crate::mysql::gtid::mariadb::GtidList;
 
 /// One file of a binary log or relay log.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -46,6 +47,8 @@ pub(crate) struct Sample {
     pub(crate) executed: Position,
     /// Executed, or being committed.
     pub(crate) logged: Position,
+    /// MariaDB: the last GTID of each domain that the receiver got.
+    pub(crate) last_received: GtidList,
     /// Received and not executed, and the acker number at that time.
     pub(crate) backlog: Position,
     pub(crate) acker: u64,
@@ -74,6 +77,7 @@ impl Sample {
                 server.gtids.resume_position()
             },
             logged: logged.resume_position(),
+            last_received: server.gtids.mariadb.received.clone(),
             backlog: server.gtids.pending(),
             acker: record.acker.number,
             source: link.map(|link| link.source.clone()),

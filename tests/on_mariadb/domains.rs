@@ -1,0 +1,45 @@
+//! Deleting a GTID domain restarts its sequence numbers, while the binary log files continue as usual.
+
+use mysql::prelude::Queryable;
+
+use crate::lab::{Lab, N1, N2};
+use crate::support::eventually;
+use crate::support::server::SOON;
+
+/// Deletes the domain, commits a row under a GTID that the replica already has, and loses the primary before its next monitor.
+fn reuse_a_gtid_and_lose_the_primary(lab: &Lab) {
+    let mut root = lab.server(N1).root();
+    root.query_drop("FLUSH BINARY LOGS").unwrap();
+    // The old file is kept until InnoDB has made a checkpoint and the replica has read it.
+    eventually("the deletion of the domain", SOON, || {
+        root.query_drop("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+            .unwrap();
+        root.query_drop("FLUSH BINARY LOGS DELETE_DOMAIN_ID=(0)").ok()
+    });
+    lab.write(N1, 99);
+    assert_eq!(lab.server(N1).position(), "0-11-1");
+    lab.power_off_primary();
+}
+
+fn only_an_accepted_loss_promotes_the_replica(lab: &Lab) {
+    lab.promote_replica().expect(1).says(&["went back", "rebuild"]);
+    lab.accept_loss();
+    assert!(!lab.is_proven());
+}
+
+#[test]
+fn a_replica_that_received_a_reused_gtid_proves_nothing() {
+    let lab = Lab::pair();
+    reuse_a_gtid_and_lose_the_primary(&lab);
+    only_an_accepted_loss_promotes_the_replica(&lab);
+}
+
+#[test]
+fn a_reused_gtid_does_not_hide_a_backlog() {
+    let lab = Lab::pair();
+    lab.stop_applier(N2);
+    lab.write_rows(6..=10);
+    reuse_a_gtid_and_lose_the_primary(&lab);
+    only_an_accepted_loss_promotes_the_replica(&lab);
+    assert_eq!(lab.ids(N2)[..10], Vec::from_iter(1..=10));
+}
