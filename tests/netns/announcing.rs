@@ -61,10 +61,8 @@ fn the_announcement_is_repeated_as_configured_and_then_ends() {
 #[test]
 fn start_does_not_wait_for_the_repetitions() {
     let lan = Lan::new();
-    let run = lan
-        .a
-        .agent("start", &[IP, ("arp_count", "10"), ("arp_interval", "1000")]);
-    assert!(run.ends_with(0).took < Duration::from_secs(1), "{:?}", run.took);
+    let for_100_seconds = [IP, ("arp_count", "100"), ("arp_interval", "1000")];
+    lan.a.agent("start", &for_100_seconds).ends_with(0);
     assert!(lan.a.announcer_runs(VIP));
     lan.a.agent("stop", &[IP]).ends_with(0);
 }

@@ -71,19 +71,19 @@ pub(super) fn ipv6_in_use(agent: Agent, lan: &Lan) -> Seen {
 }
 
 pub(super) fn ipv6_usable(agent: Agent, lan: &Lan) -> Seen {
+    // Duplicate address detection outlasts the test, so an agent that waits for it cannot pass.
+    lan.a.shell("echo 600 >/proc/sys/net/ipv6/conf/eth0/dad_transmits");
     let mut capture = Capture::on(&lan.client, "br0", VIP6);
     let run = agent.run(&lan.a, "start", &[IP6]);
     run.ends_with(0);
     let shown = lan.a.ip(&format!("-6 addr show dev eth0 to {VIP6}"));
-    let usable = shown.contains(VIP6) && (!shown.contains("tentative") || shown.contains("optimistic"));
-    demand!(usable, "it is not usable yet: {shown}");
+    demand!(shown.contains("optimistic"), "it is not usable yet: {shown}");
     let frame = capture.wait_for(1)[0].clone();
     demand!(
         frame.operation == ADVERTISEMENT && frame.gratuitous,
         "{frame:?} is no advertisement"
     );
     demand!(frame.at <= run.ended, "announced after start had returned");
-    demand!(run.took < AT_ONCE, "start took {:?}", run.took);
     Ok(())
 }
 
