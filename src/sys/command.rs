@@ -5,7 +5,7 @@
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::CommandExt;
-use std::process::{Child, ExitStatus, Stdio};
+use std::process::{Child, ChildStdin, ExitStatus, Stdio};
 use std::time::Duration;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
@@ -87,25 +87,21 @@ impl Command {
     /// [`Error::NotInstalled`] when the program does not exist, [`Error::Command`] when it cannot be started, outlives the
     /// deadline or writes too much. An exit status other than 0 is not an error here.
     pub(crate) fn run(&self, deadline: Deadline) -> Result<Output> {
-        self.run_with("", deadline)
+        self.run_with(&[], deadline)
     }
 
-    /// The same with an input, of which a pipe must hold all.
+    /// The same with an input.
     ///
     /// # Errors
     /// Like [`Command::run`].
-    pub(crate) fn run_with(&self, input: &str, deadline: Deadline) -> Result<Output> {
+    pub(crate) fn run_with(&self, input: &[u8], deadline: Deadline) -> Result<Output> {
         let stdin = if input.is_empty() {
             Stdio::null()
         } else {
             Stdio::piped()
         };
         let mut child = self.spawn(stdin)?;
-        if let Some(mut stdin) = child.stdin.take() {
-            // A program that ended before says why itself.
-            let _ = stdin.write_all(input.as_bytes());
-        }
-        let result = self.finish(&mut child, deadline);
+        let result = self.finish(&mut child, input, deadline);
         if result.is_err() {
             let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
             // A program that waits for a disk which does not answer cannot end, and is left alone.
@@ -114,10 +110,12 @@ impl Command {
         result
     }
 
-    fn finish(&self, child: &mut Child, deadline: Deadline) -> Result<Output> {
+    fn finish(&self, child: &mut Child, mut input: &[u8], deadline: Deadline) -> Result<Output> {
         let unreadable = |error| self.failed(format!("cannot be read: {error}"));
         let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
         loop {
+            feed(&mut child.stdin, &mut input)
+                .map_err(|error| self.failed(format!("cannot be given its input: {error}")))?;
             // First: what the program wrote before its end is in the pipes then.
             let status = self.status(child)?;
             drain(child.stdout.as_mut(), &mut stdout).map_err(unreadable)?;
@@ -238,6 +236,19 @@ fn drain(pipe: Option<&mut (impl Read + AsFd)>, bytes: &mut Vec<u8>) -> std::io:
     }
 }
 
+/// Writes as much of the input as the pipe takes now, and closes the pipe after the last byte.
+fn feed(stdin: &mut Option<ChildStdin>, input: &mut &[u8]) -> std::io::Result<()> {
+    let Some(pipe) = stdin else { return Ok(()) };
+    fcntl(&*pipe, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+    match pipe.write(input) {
+        Ok(written) if written < input.len() => *input = &input[written..],
+        Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+        // A program that ended early reports the reason itself.
+        Ok(_) | Err(_) => *stdin = None,
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -255,6 +266,15 @@ mod tests {
             .unwrap();
         assert_eq!((output.stdout.as_str(), output.stderr.as_str()), ("in", "err\n"));
         assert_eq!(output.status.code(), Some(3));
+    }
+
+    #[test]
+    fn an_input_may_be_larger_than_a_pipe() {
+        let input = "row\n".repeat(100_000);
+        let output = Command::new("/bin/cat").run_with(input.as_bytes(), soon()).unwrap();
+        assert_eq!(output.stdout, input);
+        let unread = Command::new("/bin/true").run_with(input.as_bytes(), soon()).unwrap();
+        assert!(unread.status.success());
     }
 
     #[test]

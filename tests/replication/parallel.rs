@@ -151,8 +151,9 @@ fn status(lab: &Lab) -> String {
 #[test]
 fn a_long_transaction_is_visible_and_is_not_started_over() {
     let lab = Lab::serving();
-    let values: Vec<String> = (0..400).map(|n| format!("({n}, 0)")).collect();
-    lab.sql(N1, "CREATE TABLE app.log (n INT, v INT)");
+    // Each statement logs 200 KB of rows, far more than baton samples.
+    let values: Vec<String> = (0..400).map(|n| format!("({n}, 0, REPEAT('x', 500))")).collect();
+    lab.sql(N1, "CREATE TABLE app.log (n INT, v INT, line TEXT)");
     lab.sql(N1, &format!("INSERT INTO app.log VALUES {}", values.join(",")));
     create_gate(&lab);
     lab.monitor_until_ackers(N1, 2);

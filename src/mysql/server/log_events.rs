@@ -2,6 +2,7 @@
 //! never rows. SHOW BINLOG EVENTS would need another privilege, and locks the log.
 
 mod outline;
+mod sample;
 
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};

@@ -28,22 +28,25 @@ pub(crate) fn inserted(
     table: &Table,
     key: &str,
 ) -> Result<Option<Vec<String>>> {
-    let printed = decode(config, family, from, from.position + WINDOW, LIMIT)?;
+    let command = tool(config, family)?.args([
+        format!("--start-position={}", from.position),
+        format!("--stop-position={}", from.position + WINDOW),
+        from.file.display().to_string(),
+    ]);
+    let printed = decode(&command, &[], LIMIT)?;
     let header = format!("\n### INSERT INTO {}\n", table.quoted());
     let mut rows = printed.split(&header).skip(1).map(values);
     Ok(rows.find(|row| table.key_of(row).is_some_and(|values| values.join("-") == key)))
 }
 
-/// The number of rows that are changed from this place up to the position `stop`.
-pub(crate) fn count_rows(config: &Config, family: Family, from: &Place, stop: u64, limit: Duration) -> Result<u64> {
+/// The number of rows that the events in `log` change.
+pub(crate) fn count_rows(config: &Config, family: Family, log: &[u8], limit: Duration) -> Result<u64> {
+    let printed = decode(&tool(config, family)?.args(["-"]), log, limit)?;
     let is_row = |line: &&str| ROW_HEADERS.iter().any(|header| line.starts_with(header));
-    Ok(decode(config, family, from, stop, limit)?
-        .lines()
-        .filter(is_row)
-        .count() as u64)
+    Ok(printed.lines().filter(is_row).count() as u64)
 }
 
-fn decode(config: &Config, family: Family, from: &Place, stop: u64, limit: Duration) -> Result<String> {
+fn tool(config: &Config, family: Family) -> Result<Command> {
     let tool = match family {
         Family::MariaDb => "mariadb-binlog",
         Family::MySql => "mysqlbinlog",
@@ -60,13 +63,13 @@ fn decode(config: &Config, family: Family, from: &Place, stop: u64, limit: Durat
         "--no-defaults",
         "--base64-output=decode-rows",
         "--verbose",
-        &format!("--start-position={}", from.position),
-        &format!("--stop-position={stop}"),
-        &from.file.display().to_string(),
     ]);
-    let command = command.under(&daemon::account(config)?);
+    Ok(command.under(&daemon::account(config)?))
+}
+
+fn decode(command: &Command, input: &[u8], limit: Duration) -> Result<String> {
     // It fails where the server still writes the log, and has printed what is there by then.
-    let output = command.run(Deadline::after(limit))?;
+    let output = command.run_with(input, Deadline::after(limit))?;
     if !output.stdout.contains("\n# at ") {
         return Err(Error::Unexpected {
             from: command.shown(),

@@ -100,7 +100,7 @@ impl Node {
             Way::Ssh(program) => remote::ssh(&self.name, &format!("{program} {COMMAND}"), &[]),
             Way::Joined(joined) => return self.order(joined, &Order::Task(task, limit)),
         };
-        let output = command.run_with(&task, Deadline::after(limit))?;
+        let output = command.run_with(task.as_bytes(), Deadline::after(limit))?;
         match (output.status.success(), output.stderr.trim()) {
             (true, _) => Ok(output.stdout),
             (false, "") => Err(Error::State(format!(

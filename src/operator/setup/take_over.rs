@@ -92,7 +92,7 @@ fn crmsh(configuration: &str, copy: Option<&str>) -> Result<()> {
         Some(copy) => load.variable("CIB_file", copy),
         None => load,
     };
-    let output = load.run_with(configuration, Deadline::after(STOP))?;
+    let output = load.run_with(configuration.as_bytes(), Deadline::after(STOP))?;
     if output.status.success() {
         return Ok(());
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Seek, SeekFrom};
 use std::path::Path;
 
+use super::sample::Sample;
 use super::{Event, HEADER, Reader};
 use crate::error::{Error, Result};
 use crate::mysql::gtid::Position;
@@ -13,21 +14,16 @@ const TABLE_MAP: u8 = 19;
 /// Row events in all their versions, MariaDB's compressed ones included.
 const INSERTS: [u8; 4] = [23, 30, 166, 169];
 const UPDATES_AND_DELETES: [u8; 9] = [24, 25, 31, 32, 39, 167, 168, 170, 171];
-/// The sample ends with the row event that reaches this size.
-const SAMPLE: u64 = 64 << 10;
 
 /// Table map events and row events name their table by this number.
 type TableId = [u8; 6];
 
 #[derive(Debug, Default)]
 pub(crate) struct Outline {
-    pub(crate) offset: u64,
     pub(crate) statement: Option<String>,
     /// It updates or deletes rows, which the applier has to find first.
     pub(crate) searches_rows: bool,
-    /// The size of its first row events, and the offset after them.
-    pub(crate) sample_bytes: u64,
-    pub(crate) sample_end: u64,
+    pub(crate) sample: Sample,
     /// Schema and table.
     names: BTreeMap<TableId, (String, String)>,
     bytes: BTreeMap<TableId, u64>,
@@ -47,7 +43,7 @@ pub(crate) fn outline(
         while let Some(event) = reader.event()? {
             match (event.transaction(), &mut found) {
                 (Some(_), Some(_)) => break,
-                (Some(next), None) if wanted(&next.gtid) => found.insert(Outline::default()).offset = next.offset,
+                (Some(next), None) if wanted(&next.gtid) => found = Some(Outline::default()),
                 (None, Some(outline)) => outline.add(&event),
                 (_, None) => {}
             }
@@ -62,14 +58,11 @@ impl Outline {
         let Some(table) = event.field(HEADER) else { return };
         let searches_rows = UPDATES_AND_DELETES.contains(&event.kind());
         if searches_rows || INSERTS.contains(&event.kind()) {
-            let length = u64::from(event.length());
             self.searches_rows |= searches_rows;
-            *self.bytes.entry(table).or_default() += length;
-            if self.sample_bytes < SAMPLE {
-                self.sample_bytes += length;
-                self.sample_end = event.offset + length;
-            }
+            *self.bytes.entry(table).or_default() += u64::from(event.length());
+            self.sample.add_rows(event);
         } else if event.kind() == TABLE_MAP {
+            self.sample.add_table_map(event);
             self.names.extend(table_name(event).map(|name| (table, name)));
         } else if self.statement.is_none() {
             self.statement = event.statement().filter(|statement| statement != "BEGIN");
