@@ -73,7 +73,7 @@ fn time_left(seconds: u64) -> String {
     format!(", about {seconds} s left")
 }
 
-fn transactions(count: u64) -> String {
+pub(super) fn transactions(count: u64) -> String {
     format!("{count} transaction{}", if count == 1 { "" } else { "s" })
 }
 

@@ -39,9 +39,9 @@ fn cells(row: &Row) -> Vec<String> {
         _ => "-",
     };
     let behind = match (row.seconds_behind, row.transactions_behind) {
-        (Some(seconds), Some(transactions)) if transactions > 0 => format!("{seconds} s, {transactions} transactions"),
+        (Some(seconds), Some(count)) if count > 0 => format!("{seconds} s, {}", backlog::transactions(count)),
         (Some(seconds), _) => format!("{seconds} s"),
-        (None, Some(transactions)) if row.role != "primary" => format!("{transactions} transactions"),
+        (None, Some(count)) if row.role != "primary" => backlog::transactions(count),
         _ => "-".to_owned(),
     };
     vec![row.node.clone(), row.role.to_owned(), acknowledges.to_owned(), behind]
