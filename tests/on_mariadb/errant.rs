@@ -4,8 +4,8 @@
 use mysql::prelude::Queryable;
 
 use crate::lab::{Lab, N1, N2};
-use crate::support::eventually;
-use crate::support::server::SOON;
+use crate::support::server::{SOON, Server};
+use crate::support::{eventually, write};
 
 /// Until the returned session ends, two workers on the replica wait for its locks, to update the rows 2 and 3.
 fn block_two_workers(lab: &Lab) -> mysql::Conn {
@@ -59,7 +59,7 @@ fn a_hole_behind_an_errant_transaction_that_a_monitor_has_seen_is_found() {
     write_errant(&lab);
     lab.monitor(N2);
     commit_as_one_group(&lab, reader);
-    lab.monitor(N2);
+    lab.monitor(N2).says(&["skipped", "rebuild"]);
     assert!(repair_asks_for_a_rebuild(&lab).contains("skipped"));
     the_replica_is_not_promoted(&lab);
 }
@@ -74,6 +74,31 @@ fn a_second_errant_transaction_does_not_hide_the_hole() {
     write_errant(&lab);
     repair_asks_for_a_rebuild(&lab);
     the_replica_is_not_promoted(&lab);
+}
+
+fn encrypted(server: Server) -> Server {
+    let keys = server.path("keys");
+    write(&keys, &format!("1;{}\n", "ab".repeat(32)), 0o644);
+    server.configured(&format!(
+        "plugin_load_add=file_key_management\nfile_key_management_filename={}\nencrypt_binlog=ON",
+        keys.display()
+    ))
+}
+
+#[test]
+fn an_encrypted_binary_log_does_not_hide_the_hole() {
+    let lab = Lab::pair_of(encrypted);
+    let reader = block_two_workers(&lab);
+    write_errant(&lab);
+    commit_as_one_group(&lab, reader);
+    write_errant(&lab);
+    lab.monitor(N2).says(&["skipped", "encrypted"]);
+    lab.power_off_primary();
+    let status = lab.call(N2).typed(&["status"]).stdout;
+    assert!(status.contains("baton accept-loss"), "{status}");
+    lab.promote_replica().expect(1).says(&["skipped", "rebuild"]);
+    lab.accept_loss();
+    assert!(!lab.is_proven());
 }
 
 #[test]

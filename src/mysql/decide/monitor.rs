@@ -205,6 +205,11 @@ fn replica(server: &Server, link: &Link, view: &View<'_>) -> Verdict {
             true => Score::Set(score::REPLICA_STOPPED),
             false => Score::Withdraw,
         };
+        // A repair is refused after the applier got past an errant transaction, so its error would be a detour.
+        let reason = match (&reason, &view.record.skipped, written_here(server, link, view.record)) {
+            (Reason::ApplierFailed(_), Some(cause), Some(_)) => Reason::Skipped(cause.clone()),
+            _ => reason,
+        };
         return Verdict::replica(Some(reason), score);
     }
     let unfit = server

@@ -148,10 +148,14 @@ impl Host<'_> {
         let Some(clean) = without_errant(server, record) else {
             return Ok(());
         };
-        let logged = self.logged_since(start, server).unwrap_or_else(|error| {
-            log::warning(&format!("cannot list the errant transactions: {error}"));
-            Vec::new()
-        });
+        let logged = match self.logged_since(start, server) {
+            Ok(logged) => logged,
+            // An applier that stood still got past none of the newer ones.
+            Err(_) if earlier.executed.reaches(&clean.resume_position()) => Vec::new(),
+            Err(error) => {
+                return self.note_skipped(&format!("the applier may have got past an errant transaction; {error}"));
+            }
+        };
         let own = server.own_transactions();
         let gtids = [&earlier.logged, &own]
             .into_iter()
