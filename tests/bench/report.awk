@@ -16,6 +16,8 @@ $1 == "throughput" {
     rate[$2][$3 " " $4 " " $5][$6] = $7
     cell[$2][$3 " " $4 " " $5][$6] = sprintf("%.0f / %.0f", $7, $8) ($6 ~ /standalone|binlog/ ? "" : sprintf(" / %.1f", $9))
 }
+# Of the hand-tuned pair's throughput, in thousandths.
+$1 == "share" { share[$2] = $3 / 10; quartiles[$2] = sprintf("%.0f to %.0f", $4 / 10, $5 / 10) }
 $1 == "gap" { gap[$2][$3][$4] = $5 }
 $1 == "backlog" { worst_backlog[$2] = $3; last_backlog[$2] = $4 }
 
@@ -53,10 +55,10 @@ function judge_gap(family, fault,    idle, loaded) {
         sprintf("%.2f x (%.2f s, %.2f s)", loaded / idle, loaded, idle), loaded <= 1.5 * idle)
 }
 
-function print_targets(family,    share, gain) {
-    share = rate[family][target_case]["baton"] / rate[family][target_case]["pair"]
+function print_targets(family,    gain) {
     gain = rate[family][target_case]["baton"] / rate[family][target_case]["serial"]
-    judge(family, "throughput against the hand-tuned pair", "95 %", sprintf("%.0f %%", 100 * share), share >= 0.95)
+    judge(family, "throughput against the hand-tuned pair", "95 %",
+        sprintf("%.1f %% (quartiles %s)", share[family], quartiles[family]), share[family] >= 95)
     judge(family, "throughput against the old settings", least_gain[family] " x", sprintf("%.1f x", gain), gain >= least_gain[family])
     judge(family, "backlog under sustained load", "under 1 s",
         sprintf("%.2f s at most, %.2f s at the end", worst_backlog[family], last_backlog[family]), worst_backlog[family] < 1)
