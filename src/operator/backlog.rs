@@ -47,7 +47,7 @@ pub(super) fn progress(backlog: &Backlog) -> String {
     );
     let rows = transaction.rows_applied;
     match transaction.rows_estimated.filter(|total| *total > rows) {
-        Some(total) => text += &format!(": {rows} of about {total} rows ({} %)", rows * 100 / total),
+        Some(total) => text += &format!(": {rows} of about {total} rows ({}%)", rows * 100 / total),
         None if rows > 0 => text += &format!(": {rows} rows so far"),
         None => {}
     }
@@ -98,7 +98,7 @@ mod tests {
         });
         assert_eq!(
             progress(&backlog),
-            "applying a transaction on `shop`.`log` for 20 s: 7200 of about 28800 rows (25 %), about 80 s left, \
+            "applying a transaction on `shop`.`log` for 20 s: 7200 of about 28800 rows (25%), about 80 s left, \
              then 2 transactions more."
         );
         backlog = Backlog {

@@ -186,7 +186,7 @@ fn a_long_transaction_is_visible_and_is_not_started_over() {
     for words in [
         "n2 can be promoted once it has applied its backlog",
         "n2: applying a transaction on `app`.`log`",
-        "200 of about 400 rows (50 %)",
+        "200 of about 400 rows (50%)",
         "The table has no primary key",
     ] {
         assert!(shown.contains(words), "{words}: {shown}");
