@@ -70,7 +70,7 @@ install: $(BINARY) ## the binary, its links, metadata, manual, examples and docs
 	$(call put,644,packaging/baton-handover.service,$(UNITS))
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
 	$(call put,644,README.md CHANGELOG.md LICENSE,$(DOC))
-	$(call put,644,docs/*.md,$(DOC)/docs)
+	$(call put,644,docs/*.md docs/*.svg,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)
 
 stage: ## the tree that `make install` makes, for the lab
