@@ -1,10 +1,10 @@
 //! What an administrator asks before a bad night, and sends to somebody who helps after it.
 
 use super::Act;
-use crate::family::{Words, both};
+use crate::family::{Family, Words, both};
 use crate::lab::Fault::PowerOff;
 use crate::script::Expect::{NoFailover, Prints, Whole};
-use crate::script::Step::{Cluster, Expect, Hit, Shell, Sql};
+use crate::script::Step::{self, Cluster, Expect, Hit, In, Shell, Sql};
 use crate::script::Who::{Primary, Replica};
 
 /// Of the server's package; the cluster starts the server.
@@ -29,6 +29,16 @@ const REPORT: &str = "cd /tmp && rm -f r.tar.gz && baton report r.tar.gz; stat -
                       test -s r.txt && ! grep --quiet --regexp pl4nted --file /etc/baton/replication.password r.txt && \
                       echo no secrets";
 
+const OTHER_GTID_DOMAIN: &[Step] = &[
+    Sql(Replica, both("SET GLOBAL gtid_domain_id = 7")),
+    Expect(Prints(
+        Primary,
+        "baton doctor",
+        &[both("different values of gtid_domain_id, {0, 7}")],
+    )),
+    Sql(Replica, both("SET GLOBAL gtid_domain_id = 0")),
+];
+
 pub(super) const ACTS: &[Act] = &[
     Act {
         name: "doctor",
@@ -50,6 +60,7 @@ pub(super) const ACTS: &[Act] = &[
                 Primary,
                 both("SET GLOBAL sync_binlog = 0; CREATE TABLE app.old (a INT) ENGINE = MyISAM"),
             ),
+            In(Family::MariaDb, OTHER_GTID_DOMAIN),
             Expect(Prints(
                 Primary,
                 "baton doctor",
