@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use crate::{fence, floating_ip, mysql, operator};
+use crate::{cli, fence, floating_ip, mysql};
 
 struct Applet {
     name: &'static str,
@@ -26,7 +26,7 @@ const APPLETS: [Applet; 4] = [
     // For `make install`. Help and completions of baton's commands do not name it.
     Applet {
         name: "generate",
-        run: operator::generate,
+        run: cli::generate,
     },
 ];
 
@@ -39,7 +39,7 @@ pub(crate) fn run(arguments: Vec<String>) -> ExitCode {
     }
     match rest.split_first().and_then(|(first, tail)| Some((find(first)?, tail))) {
         Some((applet, tail)) => (applet.run)(tail),
-        None => operator::main(rest),
+        None => cli::main(rest),
     }
 }
 

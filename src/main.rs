@@ -3,19 +3,27 @@
 //! One binary, several faces (see [`applet`]):
 //! - [`ocf`] is the contract of an OCF resource agent, [`cluster`] is Pacemaker as a store, [`sys`] is the machine;
 //! - [`mysql`], [`floating_ip`] and [`fence`] are the three agents, independent of each other;
-//! - [`operator`] is what an administrator types.
+//! - [`cli`] is the `baton` command, built on [`health`], [`operations`], [`setup`] and [`remote`].
 //!
 //! Each agent observes, decides (pure), acts, and observes again. docs/architecture.md has the map and the invariants.
 
 mod applet;
+mod cli;
 mod cloud;
 mod cluster;
+mod context;
 mod error;
 mod fence;
 mod floating_ip;
+mod health;
 mod mysql;
 mod ocf;
-mod operator;
+mod operations;
+mod output;
+mod platform;
+mod redact;
+mod remote;
+mod setup;
 mod sys;
 
 use std::process::ExitCode;

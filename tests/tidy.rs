@@ -29,10 +29,10 @@ const PURE: [&str; 17] = [
     "src/fence/options/",
     "src/fence/backend/redfish/model.rs",
     "src/ocf/notify.rs",
-    "src/operator/setup/files.rs",
-    "src/operator/setup/packages.rs",
-    "src/operator/setup/plan.rs",
-    "src/operator/setup/servers.rs",
+    "src/setup/files.rs",
+    "src/setup/packages.rs",
+    "src/setup/plan.rs",
+    "src/setup/servers.rs",
 ];
 /// `sys::{` could hide any of them.
 const IMPURE: [&str; 16] = [

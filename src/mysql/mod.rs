@@ -4,28 +4,19 @@
 //! otherwise. It never starts a server writable, trusts no pid file, and never restarts a server because its replication is
 //! broken.
 
-mod actions;
-pub(crate) mod adopt;
+pub(crate) mod admin;
+mod agent;
 mod config;
 mod connection;
-pub(crate) mod copy;
 mod decide;
 mod dialect;
-pub(crate) mod examine;
 mod gtid;
 pub(crate) mod history;
-mod host;
 mod node;
-pub(crate) mod overview;
-mod readings;
-pub(crate) mod repair;
-mod replication;
-mod resource;
+pub(crate) mod reseed;
 pub(crate) mod server;
 mod state;
 pub(crate) mod stored;
-pub(crate) mod tuning;
-mod upgrade;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -35,8 +26,9 @@ use crate::error::{Error, Result};
 use crate::ocf::env::Context;
 use crate::ocf::params::Strictness;
 use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
+use agent::host::{self, Host};
+use agent::{actions, readings, upgrade};
 use config::Config;
-use host::Host;
 
 pub(crate) const AGENT: Agent = Agent {
     name: "mysql",
@@ -61,7 +53,7 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
     match arguments.first() {
         Some(word) if word == upgrade::ACTION => upgrade::main(),
         Some(word) if word == readings::ACTION => readings::main(arguments.get(1)),
-        Some(_) | None => copy::main(arguments).unwrap_or_else(|| ocf::serve(&AGENT, arguments)),
+        Some(_) | None => reseed::main(arguments).unwrap_or_else(|| ocf::serve(&AGENT, arguments)),
     }
 }
 
@@ -86,7 +78,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     let resource = host.resource();
     match action {
         Action::Start => {
-            copy::files::check_whole(&config.datadir)?;
+            reseed::files::check_whole(&config.datadir)?;
             server::launch::check_host(context, &config)?;
             let _lock = server::owner::take(&config.datadir, &context.instance)?;
             actions::start::run(&resource)
@@ -94,7 +86,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         Action::Monitor => {
             if context.probe
                 && context.promotable
-                && let Err(error) = copy::give::answer(context)
+                && let Err(error) = reseed::give::answer(context)
             {
                 log::debug(&format!("whether another node asks for a copy is not known: {error}"));
             }

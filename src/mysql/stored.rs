@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::agent::host::{Host, UnreadableAttribute, fact, unreadable_option};
 use super::config;
 use super::history::Promotion;
-use super::host::{Host, UnreadableAttribute, fact, unreadable_option};
 use super::node::ClusterState;
 use super::state::{Epoch, format};
 use crate::cluster::configuration::{Configuration, Resource};

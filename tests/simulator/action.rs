@@ -10,10 +10,10 @@ use super::server::Process;
 use super::stage::{Exchange, Kind, Mishap, Pending, Reach, Stage};
 use super::world::{NAMES, Settings, World};
 use crate::error::Result;
-use crate::mysql::actions::{demote, monitor, notify, promote, start};
+use crate::mysql::agent::actions::{demote, monitor, notify, promote, start};
+use crate::mysql::agent::replication::acknowledge;
+use crate::mysql::agent::resource::Resource;
 use crate::mysql::config::{self, Config};
-use crate::mysql::replication::acknowledge;
-use crate::mysql::resource::Resource;
 use crate::ocf::env::{Context, Env};
 use crate::ocf::{OcfCode, Outcome};
 
@@ -210,7 +210,7 @@ fn perform(stage: &Rc<Stage>, order: &Order, settings: Settings, instances: usiz
     }
 }
 
-/// As src/mysql/actions/stop.rs, which works with nothing but the process and does not go through the seam.
+/// As src/mysql/agent/actions/stop.rs, which works with nothing but the process and does not go through the seam.
 fn stop(resource: &Resource<'_>, stage: &Stage) -> Result<Outcome> {
     let node = stage.node;
     // Whatever comes of it, the server is stopped.

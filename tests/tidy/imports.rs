@@ -75,7 +75,7 @@ fn no_folders_import_each_other_in_a_circle() {
         let others = others.filter(|other| !own.starts_with(other.as_str()) && !other.starts_with(own.as_str()));
         imports.entry(own.clone()).or_default().extend(others);
     }
-    assert!(imports["mysql/actions"].contains("mysql/decide"), "{imports:?}");
+    assert!(imports["mysql/agent"].contains("mysql/decide"), "{imports:?}");
     // Whoever imports nothing that is left is in no circle.
     while let Some(free) = imports
         .iter()

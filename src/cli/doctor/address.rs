@@ -1,0 +1,84 @@
+//! The address that clients use: it must go where the primary is, and be nowhere else.
+
+use super::Seen;
+use super::finding::Finding;
+use crate::cluster::configuration::{Constraint, Resource};
+use crate::context::{ClusterContext, is_address};
+
+pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
+    let context = seen.context;
+    let following = context.addresses();
+    let lost = context
+        .configuration
+        .resources()
+        .into_iter()
+        .filter(|resource| is_address(resource) && !following.contains(resource) && !is_placed(context, resource));
+    let lost = lost.map(|address| {
+        let (ip, id, top) = (ip(&address), &address.id, &context.resource.top);
+        let text = format!("{ip} ({id}) does not follow the primary: clients may reach a replica, or nobody");
+        let xml = format!(
+            "<rsc_colocation id=\"{id}-with-primary\" rsc=\"{}\" with-rsc=\"{top}\" with-rsc-role=\"Promoted\" \
+             score=\"INFINITY\"/>",
+            address.top
+        );
+        Finding::critical(text).next(super::finding::typed(&create(&xml)))
+    });
+    let late = following.iter().filter_map(|address| order(context, address));
+    lost.chain(late).collect()
+}
+
+pub(super) fn ip(address: &Resource) -> &str {
+    address.parameters.get("ip").map_or("the address", String::as_str)
+}
+
+/// Whether somebody thought about where it goes: with another resource, in a group with one, or by a rule, as an address for readers.
+fn is_placed(context: &ClusterContext, address: &Resource) -> bool {
+    let resources = context.configuration.resources();
+    let in_group = resources
+        .iter()
+        .any(|other| other.top == address.top && !is_address(other));
+    let mut constraints = context.configuration.constraints().iter();
+    in_group
+        || constraints.any(|constraint| {
+            let by_rule = constraint.name == "rsc_location" && constraint.child("rule").is_some();
+            names(constraint, "rsc", address) && (by_rule || constraint.name == "rsc_colocation")
+        })
+}
+
+/// Whether a constraint has the resource in this place, or in a set.
+fn names(constraint: &Constraint, place: &str, resource: &Resource) -> bool {
+    let members = constraint.all("resource_ref");
+    let members = members.iter().map(|member| member.text("id"));
+    let mut named = std::iter::once(constraint.text(place)).chain(members);
+    named.any(|name| resource.is_called(name))
+}
+
+fn order(context: &ClusterContext, address: &Resource) -> Option<Finding> {
+    let mut constraints = context.configuration.constraints().iter();
+    let order = constraints.find(|constraint| {
+        let is_about_both = names(constraint, "first", &context.resource) && names(constraint, "then", address);
+        constraint.name == "rsc_order" && is_about_both
+    });
+    let (ip, id) = (ip(address), &address.id);
+    let Some(order) = order else {
+        let text = format!("{ip} may come before the primary takes writes: clients are refused meanwhile");
+        let xml = format!(
+            "<rsc_order id=\"{id}-after-promotion\" kind=\"Optional\" first=\"{}\" first-action=\"promote\" \
+             then=\"{}\" then-action=\"start\"/>",
+            context.resource.top, address.top
+        );
+        return Some(Finding::degraded(text).fix(&create(&xml)));
+    };
+    // A set of resources has no kind that a single command could change.
+    let is_mandatory = order.get("then").is_some() && !["Optional", "Serialize"].contains(&order.text("kind"));
+    let text = format!("{ip} is taken away and brought back when a primary is demoted and promoted again on the spot");
+    let xml = format!("<rsc_order id=\"{}\" kind=\"Optional\"/>", order.text("id"));
+    let fix = ["cibadmin", "--modify", "--scope", "constraints", "--xml-text", &xml];
+    is_mandatory.then(|| Finding::degraded(text).fix(&fix))
+}
+
+fn create(xml: &str) -> Vec<String> {
+    ["cibadmin", "--create", "--scope", "constraints", "--xml-text", xml]
+        .map(str::to_owned)
+        .to_vec()
+}

@@ -1,0 +1,162 @@
+//! Fencing: without it a lost node's database starts nowhere else. It fails in silence until the night when it is needed.
+
+use std::time::Duration;
+
+use super::Seen;
+use super::finding::Finding;
+use crate::cluster::configuration::Resource;
+use crate::cluster::xml::Element;
+use crate::context::ClusterContext;
+use crate::error::{Error, Result};
+use crate::sys::deadline::Deadline;
+
+/// A device may have to be asked which nodes it knows.
+const ASK: Duration = Duration::from_secs(20);
+/// Who is said to have fenced a node that a person declared to be off.
+const A_PERSON: &str = "a human";
+
+/// What Pacemaker's fencer knows.
+#[derive(Debug, Default)]
+pub(crate) struct Fencing {
+    /// Each node, with the devices that can switch it off.
+    pub(crate) devices: Vec<(String, Vec<String>)>,
+    /// Since the cluster was started.
+    pub(crate) attempts: Vec<Attempt>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Attempt {
+    pub(crate) target: String,
+    pub(crate) successful: bool,
+    pub(crate) at: String,
+}
+
+impl Fencing {
+    /// # Errors
+    /// When the fencer does not answer.
+    pub(crate) fn ask(context: &ClusterContext) -> Result<Fencing> {
+        let tools = context.tools.with(Deadline::after(ASK));
+        let ask = |arguments: &[&str]| tools.command("stonith_admin", arguments).output(tools.limit());
+        let nodes = context.configuration.nodes().into_iter();
+        let devices = nodes.map(|node| Ok((node.clone(), listed(&ask(&["--list", &node])?))));
+        let devices = devices.collect::<Result<_>>()?;
+        let history = ask(&["--history", "*", "--output-as=xml"])?;
+        let history = Element::parse(&history).map_err(|problem| Error::Unexpected {
+            from: format!("stonith_admin --history: {problem}"),
+            got: history,
+        })?;
+        Ok(Fencing {
+            devices,
+            attempts: attempts(&history),
+        })
+    }
+
+    /// Whether this device has switched a node off.
+    fn has_proven(&self, device: &str) -> bool {
+        self.targets(device)
+            .any(|node| self.attempts.iter().any(|one| one.successful && one.target == node))
+    }
+
+    fn targets(&self, device: &str) -> impl Iterator<Item = &str> {
+        let known = self
+            .devices
+            .iter()
+            .filter(move |(_, devices)| devices.iter().any(|one| one == device));
+        known.map(|(node, _)| node.as_str())
+    }
+
+    fn last_of(&self, node: &str) -> Option<&Attempt> {
+        let attempts = self.attempts.iter().filter(|attempt| attempt.target == node);
+        attempts.max_by_key(|attempt| &attempt.at)
+    }
+}
+
+/// One device a line, and a line that counts them.
+fn listed(text: &str) -> Vec<String> {
+    let lines = text.lines().map(|line| line.trim_start_matches([' ', '*']).trim_end());
+    let names = lines.filter(|line| !line.is_empty() && !line.contains(' '));
+    names.map(str::to_owned).collect()
+}
+
+fn attempts(history: &Element) -> Vec<Attempt> {
+    let events = history.all("fence_event").into_iter();
+    let over = events.filter(|event| event.get("completed").is_some() && event.text("delegate") != A_PERSON);
+    let attempt = |event: &Element| Attempt {
+        target: event.text("target").to_owned(),
+        successful: event.text("status") == "success",
+        at: event.text("completed").to_owned(),
+    };
+    over.map(attempt).collect()
+}
+
+pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
+    let (context, option) = (seen.context, |name: &str| seen.context.configuration.option(name));
+    // The first is the name since Pacemaker 3.0.3; the others still count.
+    let switch = ["fencing-enabled", "stonith-enabled"];
+    if let Some(name) = switch.into_iter().find(|name| option(name) == Some("false")) {
+        let text = "fencing is switched off: when the nodes do not reach each other, nothing keeps them from having a \
+                    primary each";
+        return vec![Finding::critical(text).next(format!("crm_attribute --name {name} --delete"))];
+    }
+    if context.has_watchdogs() {
+        return Vec::new();
+    }
+    let mut resources = context.configuration.resources();
+    resources.retain(|resource| resource.agent.starts_with("stonith:"));
+    let is_person = |resource: &Resource| resource.parameters.get("backend").is_some_and(|name| name == "manual");
+    let people = resources.iter().any(is_person);
+    let devices: Vec<String> = resources.into_iter().map(|resource| resource.id).collect();
+    if devices.is_empty() {
+        let text = "there is no fencing device: what ran on a node that is lost is never started on another one. \
+                    /usr/share/doc/baton/crm-examples has a configuration for each kind";
+        return vec![Finding::critical(text)];
+    }
+    let stopped = devices.iter().filter_map(|device| stopped(context, device));
+    let known = seen.fencing.iter().flat_map(|fencing| {
+        let nodes = fencing
+            .devices
+            .iter()
+            .filter_map(|(node, able)| target(fencing, node, able));
+        let unproven = devices.iter().filter_map(|device| unproven(context, fencing, device));
+        // A person is no device that could be tried.
+        nodes.chain(unproven.filter(move |_| !people))
+    });
+    stopped.chain(known).collect()
+}
+
+fn stopped(context: &ClusterContext, device: &str) -> Option<Finding> {
+    let status = context.cluster.as_ref().ok()?;
+    let runs = status.of(device).any(|instance| !instance.nodes.is_empty());
+    let text = format!("fencing device {device} does not run, so nobody notices when it stops working");
+    (!runs).then(|| Finding::critical(text).next(format!("crm_resource --why --resource {device}")))
+}
+
+fn target(fencing: &Fencing, node: &str, devices: &[String]) -> Option<Finding> {
+    if devices.is_empty() {
+        let text = format!(
+            "no fencing device can switch {node} off, so nothing that runs there is taken over when it is lost: does \
+             pcmk_host_map name it?"
+        );
+        return Some(Finding::critical(text).next(format!("stonith_admin --list {node}")));
+    }
+    let failed = fencing.last_of(node).filter(|last| !last.successful)?;
+    let text = format!("the last attempt to fence {node} failed ({})", failed.at);
+    Some(Finding::critical(text).next(format!("stonith_admin --history {node} --verbose")))
+}
+
+fn unproven(context: &ClusterContext, fencing: &Fencing, device: &str) -> Option<Finding> {
+    let status = context.cluster.as_ref().ok()?;
+    let is_primary = |node: &str| {
+        let mut instances = status.of(&context.resource.id).filter(|instance| instance.promoted);
+        instances.any(|instance| instance.nodes.iter().any(|name| name == node))
+    };
+    let mut targets: Vec<&str> = fencing.targets(device).filter(|node| !is_primary(node)).collect();
+    // Whoever types this would like to see how it goes.
+    targets.sort_by_key(|node| *node == context.own_name);
+    let target = targets.first()?;
+    let text = format!(
+        "fencing device {device} has switched no node off since the cluster was started, and nothing else shows that it can. \
+         This restarts {target}:"
+    );
+    (!fencing.has_proven(device)).then(|| Finding::degraded(text).next(format!("stonith_admin --reboot {target}")))
+}

@@ -1,0 +1,156 @@
+//! What only a node itself can see: its units, files, names and disks.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::address::ip;
+use super::finding::Finding;
+use super::tuning;
+use crate::context::{ClusterContext, is_address};
+use crate::mysql::admin::inspect::Host;
+use crate::platform::network_config::{self, AT_BOOT};
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
+use crate::sys::{files, resolve};
+
+/// Units that must start at boot, and those that must not: the cluster starts the server.
+const UNITS: [(&str, bool); 5] = [
+    ("corosync.service", true),
+    ("pacemaker.service", true),
+    ("mariadb.service", false),
+    ("mysql.service", false),
+    ("mysqld.service", false),
+];
+/// A disk with less than both of these needs somebody before the night.
+const LEAST_PERCENT: u64 = 10;
+const LEAST_FREE: u64 = 20 << 30;
+const QUICK: Duration = Duration::from_secs(5);
+
+pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
+    let nodes = context.nodes();
+    // A machine that only votes may serve something of its own.
+    let has_server = nodes.contains(&context.own_name);
+    let host = Host::look(&context.resource, &context.own_name, &nodes);
+    let units = UNITS.into_iter().filter(|(_, wanted)| *wanted || has_server);
+    let mut found: Vec<Finding> = units
+        .filter_map(|(name, wanted)| unit(name, wanted, &state(name)))
+        .collect();
+    let addresses = context.configuration.resources().into_iter().filter(is_address);
+    found.extend(addresses.filter_map(|address| elsewhere(ip(&address))));
+    let mut places = ["/var/lib/pacemaker", "/var/log"].map(PathBuf::from).to_vec();
+    if let Some(host) = host.ok().filter(|_| has_server) {
+        found.extend(host.problems.into_iter().map(Finding::critical));
+        found.extend(host.peers.iter().filter_map(|(node, name)| unlisted(node, name)));
+        found.extend(tuning::check(context));
+        places.insert(0, host.datadir);
+    }
+    found.extend(disks(&places));
+    found.into_iter().map(|finding| finding.on(&context.own_name)).collect()
+}
+
+/// What systemd says of a unit; nothing where it does not know the unit, or does not answer.
+fn state(unit: &str) -> String {
+    let answer = Command::new("systemctl")
+        .args(["is-enabled", unit])
+        .run(Deadline::after(QUICK));
+    answer.map(|output| output.stdout.trim().to_owned()).unwrap_or_default()
+}
+
+fn unit(name: &str, wanted: bool, state: &str) -> Option<Finding> {
+    match (wanted, state) {
+        (true, "disabled") => {
+            let text = format!("{name} does not start at boot: after a power failure this node stays away");
+            Some(Finding::degraded(text).fix(&["systemctl", "enable", name]))
+        }
+        (false, "enabled") => {
+            let text = format!("{name} starts a server at boot behind the cluster's back, and that one takes writes");
+            Some(Finding::critical(text).fix(&["systemctl", "disable", name]))
+        }
+        _ => None,
+    }
+}
+
+fn elsewhere(ip: &str) -> Option<Finding> {
+    let place = network_config::find(ip.parse().ok()?, AT_BOOT).next()?;
+    let text = format!(
+        "{ip} is also configured in {}, line {}: when this node boots, two nodes have that address. Remove it there",
+        place.path.display(),
+        place.line
+    );
+    Some(Finding::degraded(text).next(place.edit()))
+}
+
+/// A node that /etc/hosts does not name.
+fn unlisted(node: &str, name: &str) -> Option<Finding> {
+    if resolve::is_listed(name) {
+        return None;
+    }
+    let found = resolve::addresses(name, 0, Deadline::after(QUICK));
+    let Some(address) = found.ok().and_then(|found| found.first().copied()) else {
+        let text = format!("nobody here knows the address of {node}: add {name} to /etc/hosts");
+        return Some(Finding::critical(text));
+    };
+    let text = format!("only a name server knows the address of {node}, and a failover must not depend on one");
+    Some(Finding::degraded(text).next(format!("echo '{} {name}' >>/etc/hosts", address.ip())))
+}
+
+/// One finding for each file system.
+fn disks(places: &[PathBuf]) -> Vec<Finding> {
+    let mut seen = BTreeSet::new();
+    let places = places.iter().filter(|place| {
+        let device = std::fs::metadata(place).map(|metadata| metadata.dev());
+        device.is_ok_and(|device| seen.insert(device))
+    });
+    places
+        .filter_map(|place| {
+            let (free, size) = (files::free_space(place).ok()?, files::size_of_disk(place).ok()?);
+            room(place, free, size)
+        })
+        .collect()
+}
+
+fn room(place: &Path, free: u64, size: u64) -> Option<Finding> {
+    let text = format!(
+        "the disk of {} has {} MiB left of {}",
+        place.display(),
+        free >> 20,
+        size >> 20
+    );
+    let is_low = free < LEAST_FREE && free < size / 100 * LEAST_PERCENT;
+    is_low.then(|| {
+        Finding::degraded(text).next(format!(
+            "du --one-file-system --max-depth 2 {} | sort -n | tail",
+            place.display()
+        ))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn units_are_enabled_or_not_as_the_cluster_needs_it() {
+        assert!(unit("pacemaker.service", true, "disabled").is_some());
+        assert!(unit("mariadb.service", false, "enabled").is_some());
+        for (wanted, state) in [
+            (true, "enabled"),
+            (false, "disabled"),
+            (false, "masked"),
+            (true, ""),
+            (false, "not-found"),
+        ] {
+            assert_eq!(unit("x", wanted, state), None, "{state}");
+        }
+    }
+
+    #[test]
+    fn a_large_disk_may_be_fuller_than_a_small_one() {
+        let place = Path::new("/var/lib/mysql");
+        assert!(room(place, 1 << 30, 100 << 30).is_some());
+        assert_eq!(room(place, 30 << 30, 1 << 40), None);
+        assert_eq!(room(place, 2 << 30, 8 << 30), None);
+    }
+}

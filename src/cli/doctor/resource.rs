@@ -1,0 +1,185 @@
+//! The database resource: its clone and its operations, compared with what the agent advises.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Seen;
+use super::finding::Finding;
+use crate::cluster::xml::Element;
+use crate::context::ClusterContext;
+use crate::mysql::AGENT;
+use crate::ocf::params::parse_time;
+
+/// Pacemaker's timeout where nothing sets one.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
+const PROMOTED: [&str; 2] = ["Promoted", "Master"];
+
+type Operation = BTreeMap<String, String>;
+
+pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
+    let context = seen.context;
+    let threshold = threshold(context);
+    let mut found = clone(context);
+    found.extend(monitors(context));
+    found.extend(operations(context));
+    found.extend(threshold);
+    found
+}
+
+fn clone(context: &ClusterContext) -> Vec<Finding> {
+    let id = &context.resource.id;
+    let Ok(clone) = context.resource.context(&context.own_name, DEFAULT_TIMEOUT, &[]) else {
+        return Vec::new();
+    };
+    if !clone.promotable {
+        let text =
+            format!("{id} is no promotable clone, so no other node takes over: crm-examples/three-nodes.crm has one");
+        return vec![Finding::critical(text)];
+    }
+    let mut found = Vec::new();
+    if !clone.notifies {
+        let text = format!("the clone of {id} sends no notifications: no server starts, and no promotion is proven");
+        found.push(Finding::critical(text).fix(&set_meta(context, "notify", "true")));
+    }
+    if clone.promoted_max.is_some_and(|most| most != 1) {
+        let text = format!("the clone of {id} may have several primaries: no server starts like that");
+        found.push(Finding::critical(text).fix(&set_meta(context, "promoted-max", "1")));
+    }
+    let nodes = context.nodes().len();
+    let instances = clone.instances.unwrap_or_else(|| context.configuration.nodes().len());
+    if instances != nodes {
+        let text =
+            format!("clone-max is {instances}, but {nodes} nodes may run {id}: promotions count on all instances");
+        let next = set_meta(context, "clone-max", &nodes.to_string()).join(" ");
+        found.push(Finding::degraded(text).next(next));
+    }
+    found
+}
+
+/// The command that sets a meta attribute of the clone.
+pub(super) fn set_meta(context: &ClusterContext, name: &str, value: &str) -> Vec<String> {
+    let top = context.resource.top.as_str();
+    let words = [
+        "crm_resource",
+        "--resource",
+        top,
+        "--meta",
+        "--set-parameter",
+        name,
+        "--parameter-value",
+        value,
+    ];
+    words.map(str::to_owned).to_vec()
+}
+
+fn is_for(operation: &Operation, name: &str, promoted: bool) -> bool {
+    let text = |name: &str| operation.get(name).map_or("", String::as_str);
+    text("name") == name && (name != "monitor" || PROMOTED.contains(&text("role")) == promoted)
+}
+
+/// Pacemaker knows a monitor by its interval, and takes one of two that have the same.
+fn monitors(context: &ClusterContext) -> Option<Finding> {
+    let interval = |promoted: bool| {
+        let operations = &context.resource.operations;
+        let monitor = operations
+            .iter()
+            .find(|operation| is_for(operation, "monitor", promoted))?;
+        Some((monitor, parse_time(monitor.get("interval")?)?))
+    };
+    let (monitor, of_replicas) = interval(false)?;
+    let (_, of_primary) = interval(true)?;
+    let text = "the monitors of both roles have the same interval, so Pacemaker runs only one of them";
+    let other = if of_primary == Duration::from_secs(2) {
+        "3s"
+    } else {
+        "2s"
+    };
+    (of_primary == of_replicas).then(|| Finding::critical(text).fix(&change(context, monitor, &[("interval", other)])))
+}
+
+/// Every operation that the agent's metadata advises a timeout for.
+fn operations(context: &ClusterContext) -> Vec<Finding> {
+    let Ok(metadata) = Element::parse(AGENT.metadata) else {
+        return Vec::new();
+    };
+    let advised = metadata.all("action").into_iter();
+    let used = advised.filter(|action| !["validate-all", "reload-agent", "meta-data"].contains(&action.text("name")));
+    used.filter_map(|advised| operation(context, advised)).collect()
+}
+
+fn operation(context: &ClusterContext, advised: &Element) -> Option<Finding> {
+    let (name, promoted) = (advised.text("name"), advised.text("role") == "Promoted");
+    let mut operations = context.resource.operations.iter();
+    let known = operations.find(|operation| is_for(operation, name, promoted));
+    let get = |attribute: &str| known?.get(attribute).map(String::as_str);
+    let role = advised
+        .get("role")
+        .map(|role| format!(" of role {role}"))
+        .unwrap_or_default();
+    if name == "monitor" && known.is_none() {
+        let text = format!("there is no monitor{role}: nobody notices when such a server fails");
+        let fix = change(context, &advised.attributes(), &[]);
+        return Some(Finding::critical(text).fix(&fix));
+    }
+    let mut wrong = Vec::new();
+    let mut right = Vec::new();
+    let timeout = get("timeout").or_else(|| context.configuration.default_of("op_defaults", "timeout"));
+    let timeout = timeout.and_then(parse_time).unwrap_or(DEFAULT_TIMEOUT);
+    if parse_time(advised.text("timeout")).is_some_and(|advised| timeout < advised) {
+        let least = advised.text("timeout");
+        wrong.push(format!("may take {} s, and {least} are advised", timeout.as_secs()));
+        right.push(("timeout", least));
+    }
+    if (name == "promote" || promoted) && get("on-fail") != Some("demote") {
+        wrong.push("lacks on-fail=demote, so a failure stops servers that another node needs".to_owned());
+        right.push(("on-fail", "demote"));
+    }
+    let named = Operation::from([
+        ("name".to_owned(), name.to_owned()),
+        ("interval".to_owned(), "0s".to_owned()),
+    ]);
+    let fix = change(context, known.unwrap_or(&named), &right);
+    let text = format!(
+        "operation {name}{role} of {} {}",
+        context.resource.id,
+        wrong.join("; it ")
+    );
+    (!wrong.is_empty()).then(|| Finding::degraded(text).fix(&fix))
+}
+
+/// The command that changes an operation, or adds it where it has no id yet.
+fn change(context: &ClusterContext, operation: &Operation, attributes: &[(&str, &str)]) -> Vec<String> {
+    let id = &context.resource.id;
+    let attribute = |(name, value): &(&str, &str)| format!(" {name}=\"{value}\"");
+    let new: String = attributes.iter().map(attribute).collect();
+    let xml = match operation.get("id") {
+        Some(known) => format!("<op id=\"{known}\"{new}/>"),
+        None => {
+            let text = |name: &str| operation.get(name).map_or("", String::as_str);
+            let own = operation.iter().filter(|(name, _)| *name != "depth");
+            let own: String = own.map(|(name, value)| attribute(&(name, value))).collect();
+            let op = format!("<op id=\"{id}-{}-{}\"{own}{new}/>", text("name"), text("interval"));
+            format!("<primitive id=\"{id}\"><operations>{op}</operations></primitive>")
+        }
+    };
+    ["cibadmin", "--modify", "--scope", "resources", "--xml-text", &xml]
+        .map(str::to_owned)
+        .to_vec()
+}
+
+fn threshold(context: &ClusterContext) -> Option<Finding> {
+    const NAME: &str = "migration-threshold";
+    let own = context.resource.meta.get(NAME).map(String::as_str);
+    let value = own.or_else(|| context.configuration.default_of("rsc_defaults", NAME));
+    let value = value.filter(|value| !["INFINITY", "0"].contains(value))?;
+    let text =
+        format!("{NAME}={value}: after so many failures, or refused promotions, a node's server is stopped for good");
+    let next = match own {
+        Some(_) => format!(
+            "crm_resource --resource {} --meta --delete-parameter {NAME}",
+            context.resource.id
+        ),
+        None => format!("crm_attribute --type rsc_defaults --name {NAME} --delete"),
+    };
+    Some(Finding::degraded(text).next(next))
+}

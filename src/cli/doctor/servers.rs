@@ -1,0 +1,156 @@
+//! The database servers: settings, versions, clocks, accounts, and tables that a crash damages.
+
+use std::collections::BTreeSet;
+
+use super::Seen;
+use super::finding::{Finding, typed};
+use crate::mysql::admin::overview::{Member, Overview};
+use crate::mysql::server::tables::Table;
+
+/// Logs of several nodes cannot be read together any more, and certificates may count as expired.
+const CLOCKS_DIFFER_MS: i128 = 1000;
+/// So many tables are named.
+const NAMED: usize = 3;
+
+pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
+    let Some(overview) = seen.overview else {
+        return Vec::new();
+    };
+    let versions = overview.members.iter();
+    let versions = versions.filter_map(|member| Some((member.node.as_str(), member.version()?)));
+    let own_name = &seen.context.own_name;
+    let mut found: Vec<Finding> = overview.weaknesses().into_iter().map(weakness).collect();
+    found.extend(overview.twins().map(|(one, other, what)| {
+        let text = format!("has {what} like {one}: neither can replicate from the other");
+        Finding::critical(text).on(other)
+    }));
+    found.extend(differing(&versions.collect::<Vec<_>>()));
+    found.extend(several_domains(overview));
+    let examined = overview.examine();
+    found.extend(
+        examined
+            .iter()
+            .filter_map(|one| wrong_clock(&one.node, one.ahead_ms, own_name)),
+    );
+    // Accounts and tables are replicated: they are changed where all others get it.
+    let primary = overview.members.iter().find(|member| member.is_writable());
+    let place = primary.map_or(own_name.as_str(), |member| member.node.as_str());
+    let client = client(primary);
+    if let Some(grant) = examined.iter().find_map(|one| one.missing_grant.clone()) {
+        let text = format!("the replication account lacks privileges, which failovers need. On {place}, the primary:");
+        let next = typed(&[client.to_owned(), "--execute".to_owned(), grant]);
+        found.push(Finding::critical(text).on(place).next(next));
+    }
+    let accounts = overview.accounts(own_name).into_iter();
+    found.extend(accounts.map(|problem| Finding::degraded(problem).on(place)));
+    found.extend(at_risk(&overview.tables_at_risk(), client, place));
+    found
+}
+
+fn weakness((node, reason, gtids): (&str, String, bool)) -> Finding {
+    let finding = if gtids {
+        Finding::critical(reason)
+    } else {
+        Finding::degraded(reason)
+    };
+    finding.on(node)
+}
+
+fn client(member: Option<&Member>) -> &'static str {
+    let version = member.and_then(Member::version).unwrap_or_default();
+    if version.contains("MariaDB") {
+        "mariadb"
+    } else {
+        "mysql"
+    }
+}
+
+/// `(node, version)`. A server replicates from an older one, and perhaps not from a newer one.
+fn differing(versions: &[(&str, &str)]) -> Option<Finding> {
+    let (_, first) = versions.first()?;
+    let differ = versions.iter().any(|(_, version)| version != first);
+    let list: Vec<String> = versions
+        .iter()
+        .map(|(node, version)| format!("{node} has {version}"))
+        .collect();
+    let text = format!(
+        "the servers have different versions: {}. Once a newer one is primary, older ones may not be able to follow",
+        list.join(", ")
+    );
+    differ.then(|| Finding::degraded(text))
+}
+
+fn several_domains(overview: &Overview) -> Option<Finding> {
+    let domains: BTreeSet<u32> = overview.members.iter().filter_map(Member::gtid_domain).collect();
+    let text = format!(
+        "the servers have different values of gtid_domain_id, {domains:?}: a replica that lags at a failover loses parallel \
+         replication until it restarts. Set the same value in the option files of all nodes, then:"
+    );
+    (domains.len() > 1).then(|| Finding::degraded(text).next("baton restart"))
+}
+
+fn wrong_clock(node: &str, ahead_ms: i128, own_name: &str) -> Option<Finding> {
+    let seconds = ahead_ms.abs() / 1000;
+    let how = if ahead_ms > 0 { "ahead of" } else { "behind" };
+    let text = format!("the clock is {seconds} s {how} that of {own_name}: does one of them follow no time server?");
+    let next = "timedatectl timesync-status || chronyc tracking";
+    (ahead_ms.abs() > CLOCKS_DIFFER_MS).then(|| Finding::degraded(text).on(node).next(next))
+}
+
+fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
+    tables.first()?;
+    let named = || tables.iter().take(NAMED);
+    let names: Vec<String> = named().map(ToString::to_string).collect();
+    let more = match tables.len().saturating_sub(NAMED) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let text = format!(
+        "not crash-safe, so after a crash their rows may differ from node to node: {}{more}. On {place}, the primary:",
+        names.join(", ")
+    );
+    let convert = |table: &Table| format!("ALTER TABLE {} ENGINE=InnoDB", table.quoted());
+    let statements: Vec<String> = named().map(convert).collect();
+    let next = typed(&[client.to_owned(), "--execute".to_owned(), statements.join("; ")]);
+    Some(Finding::degraded(text).on(place).next(next))
+}
+
+/// Why the servers could not be asked at all.
+pub(super) fn unknown(overview: &crate::error::Result<Overview>) -> Option<Finding> {
+    let error = overview.as_ref().err()?;
+    Some(Finding::critical(format!("the servers cannot be asked: {error}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_other_version_is_enough() {
+        assert_eq!(differing(&[("n1", "11.8.6"), ("n2", "11.8.6")]), None);
+        let found = differing(&[("n1", "11.8.6"), ("n2", "11.8.6"), ("n3", "10.11.2")]).unwrap();
+        assert!(found.trouble.problem.contains("n3 has 10.11.2"), "{found:?}");
+        assert_eq!(differing(&[]), None);
+    }
+
+    #[test]
+    fn clocks_may_differ_by_the_time_of_an_answer() {
+        assert_eq!(wrong_clock("n2", -900, "n1"), None);
+        let found = wrong_clock("n2", -61_400, "n1").unwrap();
+        assert!(found.trouble.problem.contains("61 s behind that of n1"), "{found:?}");
+    }
+
+    #[test]
+    fn the_name_of_a_table_cannot_leave_its_quotes() {
+        let table = Table {
+            schema: "shop".to_owned(),
+            name: "a`; DROP TABLE b' --".to_owned(),
+            engine: "MyISAM",
+        };
+        let next = at_risk(&[table], "mariadb", "n1").unwrap().trouble.next.unwrap();
+        assert_eq!(
+            next,
+            r"mariadb --execute 'ALTER TABLE `shop`.`a``; DROP TABLE b'\'' --` ENGINE=InnoDB'"
+        );
+    }
+}

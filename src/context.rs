@@ -1,0 +1,393 @@
+//! Where a command runs: this node, the cluster around it, and the resource that is meant.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use crate::cluster::configuration::{Configuration, Resource};
+use crate::cluster::status::{Failure, Instance, Node, Status};
+use crate::cluster::{Tools, votes::Votes};
+use crate::error::{Error, Result};
+use crate::mysql::AGENT;
+use crate::mysql::admin::overview::Overview;
+use crate::ocf::env::Env;
+use crate::sys::clock;
+use crate::sys::deadline::Deadline;
+
+/// How long a command may take to look at the cluster, whatever does not answer.
+pub(crate) const LOOK: Duration = Duration::from_secs(2);
+/// The same for a command that changes something: on a busy machine it is better late than refused.
+pub(crate) const PATIENT: Duration = Duration::from_secs(20);
+/// How long one of Pacemaker's tools may take.
+const CALL: Duration = Duration::from_secs(10);
+/// The longest that a server is waited for.
+const LONGEST: Duration = Duration::from_secs(5);
+/// What Pacemaker writes in words.
+const INFINITY: i64 = 1_000_000;
+/// Pacemaker before 2.1.0 has the second word.
+pub(crate) const PROMOTED: [&str; 2] = ["Promoted", "Master"];
+/// Addresses that clients may use, as resources.
+const ADDRESSES: [&str; 3] = ["ocf:baton:floating-ip", "ocf:heartbeat:IPaddr2", "ocf:heartbeat:IPaddr"];
+
+/// Whether this program has changed the cluster.
+static CHANGED: AtomicBool = AtomicBool::new(false);
+
+/// An error after that is a failure half-way.
+pub(crate) fn has_changed() -> bool {
+    CHANGED.load(Ordering::Relaxed)
+}
+
+pub(crate) struct ClusterContext {
+    pub(crate) tools: Tools,
+    /// This node's name in the cluster.
+    pub(crate) own_name: String,
+    pub(crate) configuration: Configuration,
+    /// What Pacemaker says; why it does not answer on this node.
+    pub(crate) cluster: Result<Status>,
+    pub(crate) votes: Option<Votes>,
+    /// The database.
+    pub(crate) resource: Resource,
+    /// How long a server may take for an answer.
+    pub(crate) patience: Duration,
+}
+
+impl ClusterContext {
+    /// Looks at the cluster from this node. `wanted`: the name of the database resource, if there are several.
+    ///
+    /// # Errors
+    /// When this node belongs to no cluster, or it is not clear which resource is meant.
+    pub(crate) fn find(wanted: Option<&str>, limit: Duration) -> Result<ClusterContext> {
+        ClusterContext::around(limit, |configuration| database(configuration, wanted))
+    }
+
+    /// The same for any resource.
+    pub(crate) fn around(
+        limit: Duration,
+        choose: impl Fn(&Configuration) -> Result<Resource>,
+    ) -> Result<ClusterContext> {
+        let env = Env::from_process();
+        let tools = Tools::new(env.sbin_dir(), Deadline::after(limit));
+        let (cluster, configuration, votes) = std::thread::scope(|scope| {
+            let status = scope.spawn(|| Status::ask(&tools));
+            let votes = scope.spawn(|| Votes::ask(&tools));
+            let configuration = Configuration::ask(&tools);
+            let lost = || Err(Error::State("the question ended too early".to_owned()));
+            let status = status.join().unwrap_or_else(|_| lost());
+            (status, configuration, votes.join().ok().and_then(Result::ok))
+        });
+        let configuration = configuration.or_else(|_| Configuration::on_disk())?;
+        let own_name = votes.and_then(|votes| configuration.node_numbered(votes.own_id));
+        Ok(ClusterContext {
+            resource: choose(&configuration)?,
+            patience: (limit / 2).min(LONGEST),
+            own_name: own_name
+                .or_else(|| tools.own_name().ok())
+                .unwrap_or_else(clock::host_name),
+            votes,
+            tools,
+            configuration,
+            cluster,
+        })
+    }
+
+    /// What Pacemaker says.
+    ///
+    /// # Errors
+    /// When it does not answer on this node.
+    pub(crate) fn status(&self) -> Result<&Status> {
+        self.cluster.as_ref().map_err(|error| Error::State(error.to_string()))
+    }
+
+    /// Looks again at what Pacemaker says.
+    ///
+    /// # Errors
+    /// When it does not answer.
+    pub(crate) fn refresh(&mut self) -> Result<()> {
+        self.tools = self.tools.with(Deadline::after(CALL));
+        self.configuration = Configuration::ask(&self.tools)?;
+        self.cluster = Status::ask(&self.tools);
+        Ok(())
+    }
+
+    /// The node whose instance is promoted, or the only one.
+    pub(crate) fn primary(&self) -> Option<String> {
+        let status = self.cluster.as_ref().ok()?;
+        let has_roles = self.resource.is_promotable();
+        let is_primary = |instance: &&Instance| instance.promoted || !has_roles;
+        status.of(&self.resource.id).find(is_primary)?.nodes.first().cloned()
+    }
+
+    /// Another database of which this node is primary.
+    pub(crate) fn other_primary(&self, node: &str) -> Option<String> {
+        let status = self.cluster.as_ref().ok()?;
+        let others = databases(&self.configuration).into_iter();
+        let is_here = |other: &Resource| {
+            let mut instances = status.of(&other.id);
+            instances.any(|instance| instance.promoted && instance.nodes.iter().any(|name| name == node))
+        };
+        let mut others = others.filter(|other| other.id != self.resource.id);
+        others.find(is_here).map(|other| other.id)
+    }
+
+    fn node(&self, name: &str) -> Option<&Node> {
+        self.cluster.as_ref().ok()?.node(name)
+    }
+
+    /// Whether the database may run on a node now.
+    pub(crate) fn is_ready(&self, node: &str) -> bool {
+        self.node(node).is_some_and(|node| node.is_ready() && !node.standby)
+    }
+
+    pub(crate) fn is_paused(&self, node: &str) -> bool {
+        self.node(node).is_some_and(|node| node.standby)
+    }
+
+    /// Whether the resource has an instance on a node.
+    pub(crate) fn runs_on(&self, resource: &str, node: &str) -> bool {
+        let status = self.cluster.as_ref().ok();
+        let mut nodes = status
+            .into_iter()
+            .flat_map(|status| status.of(resource))
+            .flat_map(|instance| &instance.nodes);
+        nodes.any(|name| name == node)
+    }
+
+    /// Whether clients reach this node at every address of the primary.
+    pub(crate) fn addresses_are_on(&self, node: &str) -> bool {
+        self.addresses().iter().all(|address| self.runs_on(&address.id, node))
+    }
+
+    /// Why Pacemaker would not promote a node, whatever data it has.
+    pub(crate) fn held_back(&self, node: &str) -> Option<&'static str> {
+        let status = self.cluster.as_ref().ok()?;
+        let known = status.node(node)?;
+        let mut instances = status.of(&self.resource.id);
+        let instance = instances.find(|instance| instance.nodes.iter().any(|name| name == node));
+        let role = self.resource.meta.get("target-role").map_or("", String::as_str);
+        if status.maintenance || known.maintenance {
+            Some("it is in maintenance mode")
+        } else if !self.is_ready(node) {
+            Some("Pacemaker starts nothing there")
+        } else if instance.is_some_and(|instance| !instance.managed || instance.blocked) {
+            Some("Pacemaker does not look after its server")
+        } else if ["stopped", "unpromoted", "slave"].contains(&role.to_ascii_lowercase().as_str()) {
+            Some("somebody has set target-role of the resource")
+        } else {
+            self.score(node)
+                .is_some_and(|score| score < 0)
+                .then_some("its agent advises against it")
+        }
+    }
+
+    /// Why Pacemaker could not start the server of a node. It does not try again before a clean-up.
+    pub(crate) fn start_failure(&self, node: &str) -> Option<&str> {
+        let failures = &self.cluster.as_ref().ok()?.failures;
+        let is_it = |failure: &&Failure| {
+            failure.resource == self.resource.id && failure.node == node && failure.operation == "start"
+        };
+        failures.iter().find(is_it).map(|failure| failure.reason.as_str())
+    }
+
+    /// Pacemaker starts nothing on a paused node, also after a reboot.
+    ///
+    /// # Errors
+    /// When the cluster does not take the change.
+    pub(crate) fn set_paused(&self, node: &str, paused: bool) -> Result<()> {
+        let standby = ["--node", node, "--name", "standby"];
+        if paused {
+            return self.change("crm_attribute", &[&standby[..], &["--update", "on"]].concat());
+        }
+        // The second one somebody has set until the next reboot.
+        let delete = |lifetime| {
+            self.change(
+                "crm_attribute",
+                &[&standby[..], &["--lifetime", lifetime, "--delete"]].concat(),
+            )
+        };
+        delete("forever").and_then(|()| delete("reboot"))
+    }
+
+    /// Sets a promotion score, until the node's agent sets its own again.
+    ///
+    /// # Errors
+    /// When the cluster does not take the change.
+    pub(crate) fn set_score(&self, node: &str, score: &str) -> Result<()> {
+        let name = format!("master-{}", self.resource.id);
+        self.change("attrd_updater", &["--node", node, "--name", &name, "--update", score])
+    }
+
+    /// Runs one of Pacemaker's tools that changes something.
+    ///
+    /// # Errors
+    /// When it fails.
+    pub(crate) fn change(&self, tool: &str, arguments: &[&str]) -> Result<()> {
+        CHANGED.store(true, Ordering::Relaxed);
+        self.tools
+            .command(tool, arguments)
+            .output(Deadline::after(CALL))
+            .map(drop)
+    }
+
+    /// Whether nodes that are lost switch themselves off. The first name is that since Pacemaker 3.0.3.
+    pub(crate) fn has_watchdogs(&self) -> bool {
+        let option = |name: &str| self.configuration.option(name);
+        let timeout = option("fencing-watchdog-timeout").or(option("stonith-watchdog-timeout"));
+        timeout.is_some_and(|timeout| !timeout.starts_with('0'))
+    }
+
+    /// Waits until Pacemaker has nothing to do, or for `limit`. `crm_resource --wait` looks every two seconds only.
+    pub(crate) fn await_idle(&self, limit: Duration) {
+        let deadline = Deadline::after(limit);
+        let ask = |arguments: &[&str]| self.tools.command("crmadmin", arguments).output(deadline);
+        let Ok(in_charge) = ask(&["--quiet", "--dc_lookup"]) else {
+            return;
+        };
+        while ask(&["--status", in_charge.trim()]).is_ok_and(|state| !state.contains("S_IDLE")) && !deadline.expired() {
+            deadline.pause(Duration::from_millis(20));
+        }
+    }
+
+    /// The nodes that may run the database: all but those that a constraint keeps it away from. A single server has one place.
+    pub(crate) fn nodes(&self) -> Vec<String> {
+        if !self.resource.is_promotable()
+            && let Some(only) = self.primary()
+        {
+            return vec![only];
+        }
+        let mut nodes = self.configuration.nodes();
+        let constraints = self.configuration.constraints().iter();
+        let bans = constraints.filter(|constraint| {
+            constraint.name == "rsc_location"
+                && self.resource.is_called(constraint.text("rsc"))
+                && constraint.text("score") == "-INFINITY"
+                && !PROMOTED.contains(&constraint.text("role"))
+                // What somebody types with crm_resource is meant to pass.
+                && !constraint.text("id").starts_with("cli-ban-")
+        });
+        let banned: Vec<&str> = bans.map(|ban| ban.text("node")).collect();
+        nodes.retain(|node| !banned.contains(&node.as_str()));
+        nodes.sort();
+        nodes
+    }
+
+    /// Asks the servers of all nodes that may be up.
+    ///
+    /// # Errors
+    /// When the resource's parameters are not valid.
+    pub(crate) fn overview(&self) -> Result<Overview> {
+        let may_answer = |name: &String| match &self.cluster {
+            Ok(status) => status.node(name).is_none_or(|node| node.online || node.unclean),
+            Err(_) => true,
+        };
+        let nodes: Vec<String> = self.nodes().into_iter().filter(may_answer).collect();
+        Overview::gather(
+            &self.resource,
+            &self.configuration,
+            &self.own_name,
+            &nodes,
+            self.patience,
+        )
+    }
+
+    /// The promotion score of a node, as its agent set it.
+    pub(crate) fn score(&self, node: &str) -> Option<i64> {
+        let name = format!("master-{}", self.resource.id);
+        match self.configuration.transient(node, &name)? {
+            "-INFINITY" => Some(-INFINITY),
+            score => score.parse().ok(),
+        }
+    }
+
+    /// The resources of the addresses that go where the primary is.
+    pub(crate) fn addresses(&self) -> Vec<Resource> {
+        let constraints = self.configuration.constraints().iter();
+        let follow = constraints.filter(|constraint| {
+            let role = constraint.text("with-rsc-role");
+            constraint.name == "rsc_colocation"
+                && constraint.text("with-rsc") == self.resource.top
+                && PROMOTED.contains(&role)
+        });
+        let following: Vec<&str> = follow.map(|constraint| constraint.text("rsc")).collect();
+        let mut resources = self.configuration.resources();
+        resources.retain(|resource| {
+            let follows = following.contains(&resource.id.as_str()) || following.contains(&resource.top.as_str());
+            follows && is_address(resource)
+        });
+        resources
+    }
+}
+
+pub(crate) fn is_address(resource: &Resource) -> bool {
+    ADDRESSES.contains(&resource.agent.as_str())
+}
+
+/// The configuration of the cluster that looks after a database on this node, or several; none: there is no such cluster.
+pub(crate) fn with_databases(limit: Duration) -> Option<Configuration> {
+    let tools = Tools::new(Env::from_process().sbin_dir(), Deadline::after(limit));
+    let configuration = Configuration::ask(&tools).or_else(|_| Configuration::on_disk());
+    configuration.ok().filter(|found| !databases(found).is_empty())
+}
+
+/// The names of all database resources of this cluster.
+pub(crate) fn database_names(limit: Duration) -> Vec<String> {
+    let configuration = with_databases(limit);
+    let found = configuration.as_ref().map_or_else(Vec::new, databases);
+    found.into_iter().map(|resource| resource.id).collect()
+}
+
+fn databases(configuration: &Configuration) -> Vec<Resource> {
+    let mut found = configuration.resources();
+    found.retain(|resource| resource.agent == agent());
+    found
+}
+
+fn agent() -> String {
+    format!("ocf:baton:{}", AGENT.name)
+}
+
+fn database(configuration: &Configuration, wanted: Option<&str>) -> Result<Resource> {
+    let (agent, mut found) = (agent(), databases(configuration));
+    let names: Vec<String> = found.iter().map(|resource| resource.id.clone()).collect();
+    let names = names.join(", ");
+    if let Some(wanted) = wanted {
+        found.retain(|resource| resource.is_called(wanted));
+    }
+    match (found.len(), wanted) {
+        (1, _) => Ok(found.remove(0)),
+        (0, None) => Err(Error::State(format!("this cluster has no resource of {agent}"))),
+        (0, Some(wanted)) => Err(Error::State(format!(
+            "no resource {wanted} of {agent}; there are: {names}"
+        ))),
+        _ => Err(Error::State(format!("which one? --resource NAME, one of: {names}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_single_server_is_the_primary_of_the_only_node_that_counts() {
+        let cib = r#"<cib><configuration><nodes><node uname="n1"/><node uname="n2"/></nodes>
+            <resources><primitive id="db" class="ocf" provider="baton" type="mysql"/></resources></configuration></cib>"#;
+        let configuration = Configuration::parse(cib, "").unwrap();
+        let instance = Instance {
+            resource: "db".to_owned(),
+            nodes: vec!["n2".to_owned()],
+            ..Instance::default()
+        };
+        let context = ClusterContext {
+            tools: Tools::new("", Deadline::after(Duration::ZERO)),
+            own_name: "n1".to_owned(),
+            cluster: Ok(Status {
+                instances: vec![instance],
+                ..Status::default()
+            }),
+            votes: None,
+            resource: database(&configuration, None).unwrap(),
+            patience: Duration::ZERO,
+            configuration,
+        };
+        assert_eq!(context.primary().as_deref(), Some("n2"));
+        assert_eq!(context.nodes(), ["n2"]);
+    }
+}

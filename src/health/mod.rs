@@ -1,0 +1,22 @@
+//! The health of a cluster: one verdict for every command that reports it or depends on it.
+
+pub(crate) mod backlog;
+pub(crate) mod problems;
+pub(crate) mod summary;
+pub(crate) mod text;
+
+use serde::{Deserialize, Serialize};
+
+/// The state of a cluster or the result of a command. The values are the exit codes of a monitoring plugin.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Health {
+    /// Healthy, or the command succeeded.
+    Fine,
+    /// Degraded, or the command was refused and changed nothing.
+    Degraded,
+    /// Writes are unavailable, or the command failed after changing something.
+    Critical,
+    /// The state cannot be read, or the arguments are invalid.
+    Unknown,
+}

@@ -1,0 +1,150 @@
+//! What an administrator's commands ask beyond an [`Overview`]: all that no action has the time for.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::overview::{Member, Overview};
+use crate::cluster::configuration::Resource;
+use crate::error::{Error, Result};
+use crate::mysql::agent::actions::validate;
+use crate::mysql::config;
+use crate::mysql::dialect::account::{self, Duty};
+use crate::mysql::dialect::listing;
+use crate::mysql::server::tables::{self, Table};
+use crate::mysql::server::{connect, launch};
+use crate::sys::clock;
+
+/// How long a server may take for an answer.
+const ASK: Duration = Duration::from_secs(2);
+
+/// One server, asked with the account that its replicas use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Examination {
+    pub(crate) node: String,
+    /// How far its clock is ahead of this node's.
+    pub(crate) ahead_ms: i128,
+    /// The statement that gives the account what it lacks.
+    pub(crate) missing_grant: Option<String>,
+}
+
+/// What the resource finds on this node.
+pub(crate) struct Host {
+    pub(crate) datadir: PathBuf,
+    /// The server's error log.
+    pub(crate) log: PathBuf,
+    /// The other nodes, each with the name or address at which its server is reached.
+    pub(crate) peers: Vec<(String, String)>,
+    /// Why a server could not start or replicate here.
+    pub(crate) problems: Vec<String>,
+}
+
+impl Host {
+    /// # Errors
+    /// When the resource's parameters are not valid.
+    pub(crate) fn look(resource: &Resource, own_name: &str, nodes: &[String]) -> Result<Host> {
+        let (context, config) = config::of(resource, own_name, ASK)?;
+        let checks = [
+            launch::check_host(&context, &config),
+            config.admin.login().map(drop),
+            config.replication.credentials.login().map(drop),
+        ];
+        let others = nodes.iter().filter(|node| *node != own_name);
+        Ok(Host {
+            peers: others.map(|node| (node.clone(), config.address_of(node))).collect(),
+            problems: checks
+                .into_iter()
+                .filter_map(|check| Some(check.err()?.to_string()))
+                .collect(),
+            datadir: config.datadir,
+            log: config.log,
+        })
+    }
+}
+
+/// What this node's server says of itself, each listing with its name.
+///
+/// # Errors
+/// When the server does not answer.
+pub(crate) fn listings(resource: &Resource, own_name: &str) -> Result<Vec<(&'static str, String)>> {
+    let (_, config) = config::of(resource, own_name, ASK)?;
+    Ok(listing::all(&mut connect::local_connection(&config, ASK)?))
+}
+
+impl Overview {
+    /// Settings that weaken the protection, by node; true where promotions cannot be proven.
+    pub(crate) fn weaknesses(&self) -> Vec<(&str, String, bool)> {
+        let weakness = |member: &Member| {
+            let server = member.server.as_ref().ok()?;
+            let reason = server.weakness(self.config.policy)?;
+            Some((reason.to_string(), server.gtid_problem().is_some()))
+        };
+        let members = self.members.iter();
+        members
+            .filter_map(|member| weakness(member).map(|(reason, gtids)| (member.node.as_str(), reason, gtids)))
+            .collect()
+    }
+
+    /// Nodes whose servers have the same identity, and what that is. Neither can replicate from the other.
+    pub(crate) fn twins(&self) -> Option<(&str, &str, String)> {
+        let known = |member: &'_ Member| {
+            member
+                .server
+                .as_ref()
+                .ok()
+                .map(|server| (server.server_id, server.server_uuid.clone()))
+        };
+        let mut pairs = self.members.iter().enumerate().flat_map(|(index, one)| {
+            let others = self.members.iter().skip(index + 1);
+            others.map(move |other| (one, other))
+        });
+        pairs.find_map(|(one, other)| {
+            let ((id, uuid), (other_id, other_uuid)) = (known(one)?, known(other)?);
+            let what = match id == other_id {
+                true => format!("server_id={id}"),
+                false if uuid == other_uuid && !uuid.is_empty() => format!("server_uuid={uuid}"),
+                false => return None,
+            };
+            Some((one.node.as_str(), other.node.as_str(), what))
+        })
+    }
+
+    /// Asks every server that answered before.
+    pub(crate) fn examine(&self) -> Vec<Examination> {
+        let answering = self.members.iter().filter(|member| member.silence().is_none());
+        answering.filter_map(|member| self.examined(member).ok()).collect()
+    }
+
+    fn examined(&self, member: &Member) -> Result<Examination> {
+        let mut connection = connect::remote_connection(&self.config, &member.node, ASK)?;
+        let theirs = account::clock(&mut connection)?;
+        let ours = clock::unix_millis();
+        let version = member.version().unwrap_or_default();
+        Ok(Examination {
+            node: member.node.clone(),
+            ahead_ms: i128::from(theirs) - ours,
+            missing_grant: account::missing_grant(&mut connection, version, Duty::Replicate)?,
+        })
+    }
+
+    /// What is wrong with the accounts of this node's server. Accounts are replicated: one server speaks for all.
+    pub(crate) fn accounts(&self, own_name: &str) -> Vec<String> {
+        let version = self.member(own_name).and_then(Member::version);
+        let Some(version) = version else { return Vec::new() };
+        let grant = || -> Result<Option<String>> {
+            let mut connection = connect::local_connection(&self.config, ASK)?;
+            let grant = account::missing_grant(&mut connection, version, Duty::Administer)?;
+            Ok(grant.map(|grant| format!("the agent's own account lacks privileges: {grant}")))
+        };
+        let writers = validate::writing_accounts(&self.config).map(|reason| reason.map(|reason| reason.to_string()));
+        let told = |answer: Result<Option<String>>| answer.unwrap_or_else(|error: Error| Some(error.to_string()));
+        [grant(), writers].into_iter().filter_map(told).collect()
+    }
+
+    /// Tables that a crash may damage, in the data of this node. The others have the same.
+    pub(crate) fn tables_at_risk(&self) -> Vec<Table> {
+        // A server that does not answer is reported by another check.
+        let mut found = tables::in_memory(&self.config).unwrap_or_default();
+        found.extend(tables::not_crash_safe(&self.config.datadir));
+        found
+    }
+}

@@ -1,0 +1,7 @@
+//! Server access for administration: what the `baton` commands read and change outside of any OCF action.
+
+pub(crate) mod inspect;
+pub(crate) mod overview;
+pub(crate) mod provision;
+pub(crate) mod repair;
+pub(crate) mod tuning;

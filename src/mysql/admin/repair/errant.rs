@@ -1,0 +1,132 @@
+//! Removes errant transactions that changed no data, such as ANALYZE TABLE or FLUSH on a replica, from the replica's history.
+//!
+//! A server forgets a GTID only when its binary log is reset. The old files are kept; the relay log is not touched.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::Replica;
+use crate::error::Result;
+use crate::mysql::agent::host::locks::Guarded;
+use crate::mysql::decide::audit::passed_errant;
+use crate::mysql::decide::repair::{is_every_errant, is_harmless, without_errant};
+use crate::mysql::dialect::rescue::Rescue;
+use crate::mysql::gtid::{GtidState, Position};
+use crate::mysql::node::Store;
+use crate::mysql::server::{connect, log_events, log_files, tables};
+use crate::mysql::state::{Server, Thread, Transaction};
+
+/// How long the applier may take to stop, and the server to delete its binary log.
+const PATIENCE: Duration = Duration::from_secs(50);
+
+pub(crate) struct Errant {
+    /// Everything that was written on this server, including them.
+    own: Position,
+    gtids: Vec<Position>,
+    pub(crate) statements: Vec<String>,
+}
+
+impl Errant {
+    pub(crate) fn count(&self) -> usize {
+        self.gtids.len()
+    }
+
+    /// Whether the applier may have skipped a transaction because of them.
+    fn was_passed(&self, server: &Server, clean: &GtidState) -> bool {
+        passed_errant(self.gtids.iter(), clean, server.server_id).is_some()
+    }
+}
+
+impl Replica {
+    /// This replica's errant transactions, if its binary log shows that all of them are harmless.
+    pub(crate) fn harmless_errant(&self) -> Result<Option<Errant>> {
+        let server = self.observe()?;
+        let Some(clean) = without_errant(&server, &self.host()?.record()?) else {
+            return Ok(None);
+        };
+        if reset_costs_proof(&server) {
+            return Ok(None);
+        }
+        let Some(found) = self.read_errant(&server, &clean)? else {
+            return Ok(None);
+        };
+        let memory_tables: Vec<String> = tables::in_memory(&self.config)?
+            .iter()
+            .map(tables::Table::quoted)
+            .collect();
+        if !found.iter().all(|it| is_harmless(it, &memory_tables)) {
+            return Ok(None);
+        }
+        let errant = Errant {
+            own: server.own_transactions(),
+            gtids: found.iter().map(|it| it.gtid.clone()).collect(),
+            statements: found.into_iter().flat_map(|it| it.statements).collect(),
+        };
+        Ok((!errant.was_passed(&server, &clean)).then_some(errant))
+    }
+
+    /// The errant transactions, oldest first; none if some of them are in a purged or unreadable binary log.
+    fn read_errant(&self, server: &Server, clean: &GtidState) -> Result<Option<Vec<Transaction>>> {
+        let own = server.own_transactions();
+        let is_errant =
+            |it: &Transaction| it.server_id == server.server_id && own.reaches(&it.gtid) && !clean.covers(&it.gtid);
+        let mut found = Vec::new();
+        for file in log_files::list(Path::new(&server.binlog_base))?.iter().rev() {
+            let start = log_events::gtid_list(file, self.context.deadline);
+            let more = log_events::transactions(file, 0, self.context.deadline, is_errant);
+            let (Ok(start), Ok(more)) = (start, more) else { break };
+            found.splice(..0, more);
+            if is_every_errant(&found, &start.into(), clean, &server.gtids) {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Removes them and starts the applier. Returns the names of the old binary log files; none if the server has changed since
+    /// they were shown.
+    pub(crate) fn remove_errant(&self, errant: &Errant) -> Result<Option<String>> {
+        let host = self.host()?;
+        let _role_lock = host.lock(Guarded::Role)?;
+        let positions_lock = host.lock(Guarded::Positions)?;
+        let server = self.observe()?;
+        if reset_costs_proof(&server) || without_errant(&server, &host.record()?).is_none() {
+            return Ok(None);
+        }
+        let mut rescue = Rescue::new(connect::local_connection(&self.config, PATIENCE)?)?;
+        rescue.stop_applier()?;
+        let kept = self.restart_binlog(&mut rescue, errant)?;
+        drop(positions_lock);
+        // Takes a new sample, so that the next audit covers everything that the applier does from here.
+        host.resource().look_and_try_audit()?;
+        // Not after an error: without its position, the applier would replay old transactions.
+        self.start_applier()?;
+        Ok(kept)
+    }
+
+    fn restart_binlog(&self, rescue: &mut Rescue, errant: &Errant) -> Result<Option<String>> {
+        let (host, server) = (self.host()?, self.observe()?);
+        let Some(clean) = without_errant(&server, &host.record()?) else {
+            return Ok(None);
+        };
+        if server.own_transactions() != errant.own || errant.was_passed(&server, &clean) {
+            return Ok(None);
+        }
+        let kept = log_files::keep(Path::new(&server.binlog_base))?;
+        rescue.restart_binlog(&clean)?;
+        // Last: after an interruption, the next audit finds the lost position.
+        host.forget_sample()?;
+        Ok(Some(kept))
+    }
+}
+
+/// MySQL counts any RESET as a possible deletion of the relay log, which only a primary can make up for. Its applier does not
+/// stop at errant transactions, so the node can be promoted with them.
+fn reset_costs_proof(server: &Server) -> bool {
+    let is_mysql = !server.server_uuid.is_empty();
+    is_mysql
+        && server
+            .link
+            .as_ref()
+            .is_some_and(|link| link.receiver == Thread::Connecting)
+}

@@ -1,0 +1,246 @@
+//! Mends a replica whose applier stopped at a row that is there already, by replacing that row.
+//!
+//! The row on this server is removed, in no binary log, and the applier starts again: it inserts the primary's row itself and goes
+//! on as if nothing had been there. Nothing is skipped, no position changes, and no other row does, which is not true of the ways that
+//! servers offer (tests/replication/rows.rs).
+//!
+//! The primary's row is read from the logs on this node. The relay log has it as the primary logged it, and that needs neither a way to
+//! the primary's server nor an account that may read data there: whoever controls a replica would control those, too. Afterwards this
+//! server's own binary log has what the applier wrote, in the same words, so that both can be compared whatever the types are.
+
+mod errant;
+
+use std::io::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use crate::cluster::configuration::Resource;
+use crate::error::{Error, Result};
+use crate::mysql::agent::host::locks::Guarded;
+use crate::mysql::agent::host::{Host, directory};
+use crate::mysql::config::{self, Config};
+use crate::mysql::connection::Connection;
+pub(crate) use crate::mysql::decide::repair::Refusal;
+use crate::mysql::decide::repair::{Duplicate, examine};
+pub(crate) use crate::mysql::dialect::logs::Place;
+use crate::mysql::dialect::table::{Column, Table};
+use crate::mysql::dialect::{self, Family};
+use crate::mysql::node::Store;
+use crate::mysql::server::{connect, logged, observe, tables};
+use crate::mysql::state::{Server, Thread};
+use crate::ocf::env::Context;
+use crate::sys::clock;
+use crate::sys::deadline::Deadline;
+use crate::sys::files;
+pub(crate) use errant::Errant;
+
+/// How long a server may take for an answer.
+const ASK: Duration = Duration::from_secs(5);
+/// A replica that stopped long ago has much to execute. Nothing is lost when somebody ends the wait.
+const CATCH_UP: Duration = Duration::from_secs(24 * 60 * 60);
+const STEP: Duration = Duration::from_millis(100);
+
+/// The replica on this node.
+pub(crate) struct Replica {
+    context: Context,
+    config: Config,
+}
+
+/// A row that is in the way of one of the primary.
+#[derive(PartialEq)]
+pub(crate) struct Conflict {
+    /// Where the applier stopped.
+    place: Place,
+    table: Table,
+    duplicate: Duplicate,
+    /// The values of its primary key.
+    key: Vec<String>,
+    /// The primary's row, as its log has it.
+    logged: Vec<String>,
+    /// The statement that inserts the row of this server again; none: it is gone already.
+    insert: Option<String>,
+    pub(crate) columns: Vec<Difference>,
+}
+
+/// One column of both rows.
+#[derive(PartialEq)]
+pub(crate) struct Difference {
+    pub(crate) name: String,
+    pub(crate) here: Option<String>,
+    pub(crate) primary: Option<String>,
+}
+
+impl Conflict {
+    /// Whether this server still has the row.
+    pub(crate) fn is_there(&self) -> bool {
+        self.insert.is_some()
+    }
+}
+
+impl std::fmt::Display for Conflict {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Duplicate { schema, table, key } = &self.duplicate;
+        write!(f, "row {key} of {schema}.{table}")
+    }
+}
+
+impl Replica {
+    /// The server of `resource` on this node.
+    ///
+    /// # Errors
+    /// When the resource's parameters are not valid.
+    pub(crate) fn open(resource: &Resource, own_name: &str) -> Result<Replica> {
+        let (context, config) = config::of(resource, own_name, CATCH_UP)?;
+        Ok(Replica { context, config })
+    }
+
+    fn host(&self) -> Result<Host<'_>> {
+        Host::open(&self.context, &self.config, None)
+    }
+
+    /// The MEMORY tables that `text`, an error or a statement, names; quoted for SQL.
+    pub(crate) fn memory_tables_in(&self, text: &str) -> Result<Vec<String>> {
+        let mut found = tables::in_memory(&self.config)?;
+        found.retain(|table| {
+            text.contains(&table.quoted()) || text.contains(&format!(" {}.{};", table.schema, table.name))
+        });
+        Ok(found.iter().map(tables::Table::quoted).collect())
+    }
+
+    fn observe(&self) -> Result<Server> {
+        connect::local(&self.config, ASK)?.observe()
+    }
+
+    fn connect(&self) -> Result<(Connection, Family)> {
+        let mut connection = connect::local_connection(&self.config, ASK)?;
+        let product = dialect::product(&mut connection)?;
+        Ok((connection, product.family))
+    }
+
+    /// The row at which the applier stopped; none where replication works.
+    ///
+    /// # Errors
+    /// When the server or its tools do not answer. The inner error: why no row is to be replaced.
+    pub(crate) fn look(&self) -> Result<std::result::Result<Option<Conflict>, Refusal>> {
+        let record = self.host()?.record()?;
+        let duplicate = match examine(&self.observe()?, &record) {
+            Ok(Some(duplicate)) => duplicate,
+            Ok(None) => return Ok(Ok(None)),
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        let (mut connection, family) = self.connect()?;
+        let table = Table::read(&mut connection, &duplicate.schema, &duplicate.table)?;
+        if let Some(obstacle) = table.obstacle {
+            let why = format!(
+                "no single row of {}.{} can be replaced: {obstacle}",
+                duplicate.schema, duplicate.table
+            );
+            return Ok(Err(Refusal::Rebuild(why)));
+        }
+        let place = Place::of_applier(&mut connection)?;
+        let Some(logged) = logged::inserted(&self.config, family, &place, &table, &duplicate.key)? else {
+            let why = "the relay log does not show clearly which row the primary inserted";
+            return Ok(Err(Refusal::Rebuild(why.to_owned())));
+        };
+        let key = table.key_of(&logged).unwrap_or_default();
+        let found = table.find(&mut connection, &key)?;
+        let column = |(at, column): (usize, &Column)| Difference {
+            name: column.name.clone(),
+            here: found.as_ref().and_then(|found| found.values[at].clone()),
+            primary: column.plain(&logged[at]),
+        };
+        Ok(Ok(Some(Conflict {
+            columns: table.columns.iter().enumerate().map(column).collect(),
+            insert: found.as_ref().map(|found| found.insert.clone()),
+            place,
+            table,
+            duplicate,
+            key,
+            logged,
+        })))
+    }
+
+    pub(crate) fn applier_error(&self) -> Result<Option<String>> {
+        Ok(self
+            .observe()?
+            .link
+            .and_then(|link| link.applier_error)
+            .map(|error| error.text))
+    }
+
+    /// Where the rows are kept that were replaced.
+    pub(crate) fn archive(&self) -> PathBuf {
+        directory(&self.context.instance).join("replaced-rows.sql")
+    }
+
+    /// Makes room for the primary's row, and starts the applier. Returns where the binary log will have the row; none if the
+    /// conflict is no longer as it was shown.
+    ///
+    /// # Errors
+    /// When the row cannot be kept, or this account may not remove it: then it is still there.
+    pub(crate) fn remove(&self, conflict: &Conflict) -> Result<Option<Place>> {
+        let _lock = self.host()?.lock(Guarded::Role)?;
+        if !matches!(self.look()?, Ok(Some(now)) if now == *conflict) {
+            return Ok(None);
+        }
+        let (mut connection, _) = self.connect()?;
+        if let Some(insert) = &conflict.insert {
+            self.keep(insert)?;
+        }
+        conflict.table.remove(&mut connection, &conflict.key)?;
+        let place = Place::of_next_write(&mut connection)?;
+        self.start_applier()?;
+        Ok(Some(place))
+    }
+
+    /// With the receiver stopped as well, MariaDB would delete the relay log.
+    fn start_applier(&self) -> Result<()> {
+        if self
+            .observe()?
+            .link
+            .is_some_and(|link| link.receiver != Thread::Stopped)
+        {
+            connect::local(&self.config, ASK)?.start_applier()?;
+        }
+        Ok(())
+    }
+
+    fn keep(&self, insert: &str) -> Result<()> {
+        let path = self.archive();
+        files::private_directory(&directory(&self.context.instance))?;
+        let text = format!("-- {}\n{insert}\n", clock::utc_stamp());
+        let written = files::append_regular(&path).and_then(|mut file| {
+            file.write_all(text.as_bytes())?;
+            file.sync_all()
+        });
+        written.map_err(|error| Error::file("cannot write", path, error))
+    }
+
+    /// Waits until the applier has executed all that the primary has by now, has stopped again, or has another primary.
+    /// Without a primary, what was received is all there is.
+    ///
+    /// # Errors
+    /// When the local server does not answer.
+    pub(crate) fn await_applier(&self) -> Result<()> {
+        let source = |server: &Server| server.link.as_ref().map(|link| link.source.clone());
+        let address = source(&self.observe()?).unwrap_or_default();
+        let primary = observe::remote(&self.config, &self.config.node_at(&address), ASK);
+        let goal = primary.or_else(|_| self.observe())?.gtids;
+        Deadline::after(CATCH_UP).poll("the execution of what came meanwhile", STEP, || {
+            let server = self.observe()?;
+            let works = server.link.as_ref().is_some_and(|link| link.applier != Thread::Stopped);
+            let goes_on = works && source(&server).as_ref() == Some(&address);
+            Ok((!goes_on || server.gtids.lacks(&goal).is_empty()).then_some(()))
+        })
+    }
+
+    /// Whether this server wrote exactly the primary's row, when its binary log went on from `place`.
+    ///
+    /// # Errors
+    /// When its binary log cannot be read.
+    pub(crate) fn is_equal(&self, conflict: &Conflict, place: &Place) -> Result<bool> {
+        let (_, family) = self.connect()?;
+        let written = logged::inserted(&self.config, family, place, &conflict.table, &conflict.duplicate.key)?;
+        Ok(written.as_ref() == Some(&conflict.logged))
+    }
+}

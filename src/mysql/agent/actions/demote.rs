@@ -1,0 +1,129 @@
+//! demote: the server accepts no more writes, verified, before this returns. Not left to a notification, whose result Pacemaker
+//! ignores.
+//!
+//! Order (MariaDB): `SET GLOBAL read_only=ON` on one connection stops every new write while it waits for running commits;
+//! sessions that delay it are killed on a second connection. Commits wait for acknowledgements until this server follows its
+//! successor: switched off earlier, the server would confirm some that no replica has.
+
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+
+use crate::error::{Error, Result};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::node::Database;
+use crate::mysql::state::{Answer, Disk, Liveness, Role, Seen, Server};
+use crate::ocf::{Outcome, log};
+use crate::sys::process::Process;
+
+/// A primary that does not answer for so long is killed. Its monitor has failed or will fail, and waiting delays its successor.
+const ANSWER: Duration = Duration::from_secs(1);
+/// How often a recovering server is checked.
+const STEP: Duration = Duration::from_millis(20);
+
+pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
+    match look(resource)? {
+        // Pacemaker also demotes a primary that crashed.
+        Seen::Absent => return Ok(Outcome::SUCCESS),
+        Seen::Running(_, Answer::Silent(how) | Answer::Refused(how)) => {
+            return kill(resource, &format!("the server cannot be made read-only ({how})"));
+        }
+        Seen::Running(_, Answer::Server(server)) => {
+            // A record that cannot be read must not keep a primary writable.
+            let is_replica = resource.store.record().is_ok_and(|record| record.role == Role::Replica);
+            if is_replica && server.fully_read_only {
+                return Ok(Outcome::SUCCESS);
+            }
+            // The server would report transactions that it can neither finish nor send, and the successor would wait for them.
+            if let Disk::Full(place) = &server.disk {
+                return kill(
+                    resource,
+                    &format!("the disk is full ({place}), so running commits cannot end"),
+                );
+            }
+        }
+    }
+    match log::phase("close", || close(resource)) {
+        Ok(()) => Ok(Outcome::SUCCESS),
+        Err(error) => kill(resource, &format!("the server did not become read-only ({error})")),
+    }
+}
+
+fn kill(resource: &Resource<'_>, reason: &str) -> Result<Outcome> {
+    log::error(&format!("{reason}: killing it"));
+    log::phase("kill server", || resource.server.kill())?;
+    Ok(Outcome::SUCCESS)
+}
+
+/// Looks at the server, but does not wait for the answer of a process that a signal has stopped.
+fn look(resource: &Resource<'_>) -> Result<Seen> {
+    match resource.server.liveness()? {
+        Liveness::Absent => Ok(Seen::Absent),
+        Liveness::Running(process) if process.is_frozen() => {
+            let how = format!("process {} is stopped by {}", process.pid, Signal::SIGSTOP);
+            Ok(Seen::Running(process, Answer::Silent(how)))
+        }
+        Liveness::Running(process) => {
+            let patience = resource.config.hang_timeout;
+            // One that has just recovered may be busy for a while, and serves nobody yet.
+            let has_recovered = await_recovery(resource, &process);
+            resource
+                .server
+                .look(if has_recovered { patience } else { ANSWER.min(patience) })
+        }
+    }
+}
+
+/// A server that does not listen on its socket yet is in crash recovery. It must not be killed: a MariaDB server that is killed
+/// while it truncates its binary log never starts again ("Found N prepared transactions!"). Returns whether it was recovering.
+fn await_recovery(resource: &Resource<'_>, process: &Process) -> bool {
+    let patience = resource.context.deadline.within(resource.config.hang_timeout);
+    let recovers = || process.is_alive() && !process.listens_on(&resource.config.socket);
+    let was_recovering = recovers();
+    while recovers() && !patience.expired() {
+        patience.pause(STEP);
+    }
+    was_recovering
+}
+
+/// Makes the server read-only for every client; verifies and records that.
+pub(crate) fn close(resource: &Resource<'_>) -> Result<()> {
+    resource.server.make_read_only()?;
+    let mut database = resource.server.connect()?;
+    let server = database.observe()?;
+    if !server.fully_read_only {
+        return Err(Error::State(
+            "read_only is off although it was just switched on".to_owned(),
+        ));
+    }
+    if server.semi_sync.waiting > 0 {
+        let waiting = server.semi_sync.waiting;
+        return Err(Error::State(format!(
+            "{waiting} sessions still wait for an acknowledgement"
+        )));
+    }
+    database.end_sessions(&[])?;
+    database.allow_readers()?;
+    log::info(&format!("read-only since {}", server.binlog_position));
+    report_prepared(database.as_mut());
+    record_replica(resource, server)
+}
+
+/// Whether a prepared transaction is committed is decided by another system, so it cannot be ended here.
+fn report_prepared(database: &mut dyn Database) {
+    match database.prepared_transactions() {
+        Ok(0) => {}
+        Ok(prepared) => log::warning(&format!(
+            "{prepared} prepared transactions (XA RECOVER) are left behind: commit or roll them back on the new primary"
+        )),
+        Err(error) => log::warning(&format!("cannot look for prepared transactions: {error}")),
+    }
+}
+
+/// Notes that this node is no longer the primary. `server` is read-only.
+pub(crate) fn record_replica(resource: &Resource<'_>, server: Server) -> Result<()> {
+    resource.remember(|record| {
+        record.role = Role::Replica;
+        record.binlog_base = server.binlog_base;
+    })
+}

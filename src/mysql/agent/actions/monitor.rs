@@ -1,0 +1,337 @@
+//! monitor: reports the state of the server, keeps its promotion score true, and looks after replication: a primary checks its
+//! list of ackers, a replica without a primary looks for one.
+//!
+//! A probe changes nothing, except that it gives a primary its promotion score back.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::error::{Error, Result};
+use crate::mysql::agent::replication::ackers::{self, Checked};
+use crate::mysql::agent::replication::detached::{
+    defers_following, find_primary, has_stopped, is_left_behind, is_orphaned, needs_primary,
+};
+use crate::mysql::agent::replication::{acknowledge, survivors};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::decide::monitor::{Prospect, Score, Verdict, View, report};
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::decide::start::risk;
+use crate::mysql::state::{Answer, Disk, Epoch, Record, Risk, Role, Seen, Server, ThreadError};
+use crate::ocf::{OcfCode, Outcome, log};
+
+/// How long Pacemaker may take to act on the score of a failed primary. After that it hears of the failure.
+const SUCCESSION: Duration = Duration::from_secs(1);
+
+/// How long the kernel may take to write what the server did not sync.
+const SYNCED: Duration = Duration::from_secs(60);
+
+pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
+    if resource.context.probe || !resource.is_clustered() {
+        return probe(resource, &resource.store.record()?, &resource.look()?);
+    }
+    let seen = resource.look_and_try_audit()?;
+    let record = resource.store.record()?;
+    let observed = seen.server().cloned();
+    let server = observed.as_ref();
+    let gave_up = server.is_some_and(|server| passing_error(server).is_some());
+    let is_free = server.is_some_and(|it| needs_primary(it, &record) || is_left_behind(resource, it, &record));
+    let outcome = if is_free || server.is_some_and(|it| is_orphaned(resource, it, &record)) {
+        without_primary(resource, &record, seen, is_free)
+    } else {
+        at_work(resource, &record, seen)
+    }?;
+    if gave_up && let Err(error) = resume_applier(resource) {
+        log::warning(&format!("the applier remains stopped: {error}"));
+    }
+    if let Some(server) = server {
+        resource.server.report_backlog(server);
+    }
+    Ok(outcome)
+}
+
+/// Where the server runs, and in which role.
+fn probe(resource: &Resource<'_>, record: &Record, seen: &Seen) -> Result<Outcome> {
+    let is_writable = seen.server().is_some_and(|server| !server.read_only);
+    let epoch = if is_writable { resource.readable_epoch()? } else { None };
+    let verdict = report(View {
+        epoch: epoch.as_ref(),
+        ..view(resource, seen, record)
+    });
+    if !resource.context.probe {
+        // Not a clone: no promotion waits for its monitor, and there is nobody else to tell.
+        let is_degraded = verdict.code == OcfCode::Success && verdict.reason.is_some();
+        let code = if is_degraded { OcfCode::Degraded } else { verdict.code };
+        return Ok(outcome(Verdict { code, ..verdict }));
+    }
+    // A Pacemaker that was restarted during maintenance has forgotten all scores, and demotes a primary without one.
+    if resource.is_clustered()
+        && verdict.code == OcfCode::RunningPromoted
+        && let Score::Set(score) = verdict.score
+        && let Err(error) = resource.cluster.set_score(Some(score))
+    {
+        log::warning(&format!("cannot give this primary its promotion score back: {error}"));
+    }
+    // Pacemaker remembers the result of a probe until the next one: what is wrong just now would outlive its cause.
+    Ok(match verdict.works() {
+        true => Outcome::plain(verdict.code),
+        false => outcome(verdict),
+    })
+}
+
+fn view<'a>(resource: &'a Resource<'_>, seen: &'a Seen, record: &'a Record) -> View<'a> {
+    View {
+        own_name: resource.cluster.own_name(),
+        policy: resource.config.policy,
+        seen,
+        record,
+        epoch: None,
+        not_following: None,
+        prospect: Prospect::Unknown,
+        blocked: None,
+        mistake: resource.config.mistake.as_deref(),
+    }
+}
+
+fn passing_error(server: &Server) -> Option<&ThreadError> {
+    let link = server.link.as_ref().filter(|_| server.may_resume_applier())?;
+    link.applier_error.as_ref()
+}
+
+/// An applier that gave up for a reason that passes goes on. One that somebody stopped remains stopped. Last, and after another look:
+/// on MariaDB, whatever restarts the receiver relies on an applier that does not stop just then.
+fn resume_applier(resource: &Resource<'_>) -> Result<()> {
+    let server = resource.observe()?;
+    let Some(error) = passing_error(&server) else {
+        return Ok(());
+    };
+    log::warning(&format!(
+        "starting the applier again, which stopped at error {}: {}",
+        error.code, error.text
+    ));
+    resource.server.connect()?.start_applier()
+}
+
+/// A primary, a replica that is connected to its source, or a server that does not answer.
+fn at_work(resource: &Resource<'_>, record: &Record, seen: Seen) -> Result<Outcome> {
+    // Before the cluster is asked: the time that its tools take must not count for the disk.
+    let disk = probe_disk(resource, record, &seen)?;
+    let (mut seen, successor) = match disk {
+        Disk::Stuck(_) => (seen, None),
+        Disk::Fine | Disk::Full(_) | Disk::Untested(_) => check_acknowledgements(resource, record, seen)?,
+    };
+    let mut blocked = None;
+    if let Seen::Running(_, Answer::Server(server)) = &mut seen {
+        if server.disk == Disk::Fine {
+            server.disk = disk;
+        }
+        blocked = blocked_applier(resource, server)?;
+    }
+    let verdict = report(View {
+        epoch: successor.as_ref(),
+        blocked,
+        ..view(resource, &seen, record)
+    });
+    Ok(publish(resource, verdict))
+}
+
+/// Follows the primary if there is one, and else finds out whether this node could be promoted. `follows`: unless somebody stopped it
+/// on purpose.
+fn without_primary(resource: &Resource<'_>, record: &Record, seen: Seen, follows: bool) -> Result<Outcome> {
+    let epoch = match resource.cluster.epoch() {
+        Ok(epoch) => epoch,
+        Err(error) => {
+            let verdict = report(View {
+                not_following: record.quarantined.then_some(Reason::Quarantined),
+                ..view(resource, &seen, record)
+            });
+            return Ok(publish(resource, unasked(verdict, &error)));
+        }
+    };
+    let primary = epoch.as_ref().filter(|_| follows);
+    let (mut not_following, failure) = match find_primary(resource, &seen, record, primary) {
+        Ok(reason) => (reason, None),
+        Err(error) => (record.quarantined.then_some(Reason::Quarantined), Some(error)),
+    };
+    // The attempt to follow may have changed all of it.
+    let seen = resource.look()?;
+    let record = resource.store.record()?;
+    let is_free = |server: &&Server| needs_primary(server, &record) || has_stopped(server, &record);
+    let prospect = match seen.server().filter(is_free) {
+        Some(server) => survivors::prospect(resource, server, epoch.as_ref()),
+        None => Ok(Prospect::Unknown),
+    };
+    let (mut prospect, unknown) = match prospect {
+        Ok(prospect) => (prospect, None),
+        Err(error) => (Prospect::Unknown, Some(error)),
+    };
+    match (&prospect, failure) {
+        (Prospect::Unknown, Some(error)) if not_following.is_none() => {
+            not_following = cannot_follow(&seen, &record, epoch.as_ref(), &error);
+        }
+        (Prospect::Refused(reason), Some(error)) => prospect = Prospect::Refused(with_failure(reason.clone(), &error)),
+        (Prospect::Unknown | Prospect::Promotable | Prospect::LossAccepted | Prospect::Refused(_), _) => {}
+    }
+    let verdict = report(View {
+        epoch: epoch.as_ref(),
+        not_following,
+        prospect,
+        ..view(resource, &seen, &record)
+    });
+    let verdict = match unknown {
+        None => verdict,
+        Some(error) => unasked(verdict, &error),
+    };
+    Ok(publish(resource, verdict))
+}
+
+/// "Start n1" would mislead somebody who sees that n1 runs: the network may be broken, or the account.
+fn with_failure(reason: Reason, error: &Error) -> Reason {
+    match reason {
+        Reason::AckerIncomplete { .. } | Reason::NotProven { .. } => Reason::AndCannotFollow {
+            reason: Box::new(reason),
+            how: error.to_string(),
+        },
+        reason => reason,
+    }
+}
+
+/// A crash is judged by the settings that the primary ran with, not by those of its next start.
+fn note_risk(resource: &Resource<'_>, record: &Record, server: &Server) -> Result<()> {
+    if server.not_durable.is_none() && record.risk.is_none() {
+        return Ok(());
+    }
+    let found = risk(server, &resource.store.boot_id()?);
+    let setting = found.as_ref().map_or("", |risk| &risk.setting);
+    let is_lasting = resource.store.unchanged_for("risk", setting)? >= SYNCED;
+    let severity = |risk: &Option<Risk>| risk.as_ref().map(Risk::severity);
+    // A worse one counts at once.
+    if severity(&found) > severity(&record.risk) || is_lasting && found != record.risk {
+        resource.remember(|record| record.risk = found)?;
+    }
+    Ok(())
+}
+
+/// A primary that answers and cannot write is no better than one that does not answer.
+fn probe_disk(resource: &Resource<'_>, record: &Record, seen: &Seen) -> Result<Disk> {
+    let Some(server) = seen.server() else {
+        return Ok(Disk::Fine);
+    };
+    if record.role == Role::Replica || server.read_only || server.disk != Disk::Fine {
+        return Ok(server.disk.clone());
+    }
+    let limit = resource.context.deadline.remaining() / 2;
+    resource.server.probe_disk(resource.config.write_timeout.min(limit))
+}
+
+/// The lock for which the applier has waited since an earlier monitor. A promotion would wait for it too.
+fn blocked_applier(resource: &Resource<'_>, server: &Server) -> Result<Option<Reason>> {
+    let is_busy = !server.gtids.pending().is_empty();
+    let position = match is_busy {
+        true => server.gtids.resume_position().to_string(),
+        false => String::new(),
+    };
+    if resource.store.unchanged_for("applying", &position)?.is_zero() || !is_busy {
+        return Ok(None);
+    }
+    let lock = resource.server.connect()?.lock_blocking_applier()?;
+    Ok(lock.map(Reason::ApplierBlocked))
+}
+
+/// A primary checks its list of ackers, a replica its own entry. Returns what the server says after that, and the epoch of a
+/// successor, if another node was promoted since.
+fn check_acknowledgements(resource: &Resource<'_>, record: &Record, seen: Seen) -> Result<(Seen, Option<Epoch>)> {
+    let Some(server) = seen.server() else {
+        return Ok((seen, None));
+    };
+    let checked = match record.role {
+        Role::Primary if !server.read_only => {
+            note_risk(resource, record, server).and_then(|()| ackers::check(resource, server, &BTreeSet::new()))
+        }
+        Role::Replica if server.read_only && server.link.is_some() => {
+            let changed = acknowledge::check(resource, server);
+            changed.map(|changed| if changed { Checked::Updated } else { Checked::Settled })
+        }
+        Role::Primary | Role::Replica => return Ok((seen, None)),
+    };
+    match checked {
+        Ok(Checked::Settled) => return Ok((seen, None)),
+        Ok(Checked::Superseded(epoch)) => return Ok((seen, Some(*epoch))),
+        Ok(Checked::Updated) => {}
+        Err(error) => log::warning(&format!("the list of ackers remains as it is: {error}")),
+    }
+    // The server may have changed, or hang by now. Without time for another look, the first one counts.
+    if resource.context.deadline.remaining() < resource.config.hang_timeout {
+        return Ok((seen, None));
+    }
+    Ok((resource.look()?, None))
+}
+
+/// For a node without a source, or one that finishes a long transaction first. One that has lost its source tries again by itself.
+fn cannot_follow(seen: &Seen, record: &Record, epoch: Option<&Epoch>, error: &Error) -> Option<Reason> {
+    let is_attached = seen
+        .server()
+        .is_some_and(|server| server.is_attached() && !defers_following(server, record));
+    let epoch = epoch.filter(|_| !is_attached)?;
+    Some(Reason::CannotFollow {
+        primary: epoch.node.clone(),
+        how: error.to_string(),
+    })
+}
+
+/// Writes what is wrong, whether applications may read here, and the score; returns the outcome.
+fn publish(resource: &Resource<'_>, verdict: Verdict) -> Outcome {
+    let condition = verdict.reason.as_ref().map(Reason::condition);
+    let told = resource
+        .cluster
+        .publish_condition(condition.as_ref())
+        .and_then(|()| resource.cluster.set_readable(verdict.readable));
+    // Last, also if the rest failed: Pacemaker acts on it at once.
+    let scored = match verdict.score {
+        Score::Set(score) => resource.cluster.set_score(Some(score)).map(drop),
+        Score::Withdraw => withdraw_score(resource, verdict.reason.as_ref()),
+        Score::Keep => Ok(()),
+    };
+    match scored.and(told) {
+        Ok(()) => outcome(verdict),
+        Err(error) => {
+            let outcome = outcome(unasked(verdict, &error));
+            log::warning(outcome.reason.as_deref().unwrap_or_default());
+            outcome
+        }
+    }
+}
+
+/// For the score alone, Pacemaker promotes another node, and kills the monitor of this primary before it demotes it. If it
+/// heard the monitor's outcome meanwhile, it would begin anew, sometimes after a second of sleep (`do_pe_invoke_callback`).
+fn withdraw_score(resource: &Resource<'_>, reason: Option<&Reason>) -> Result<()> {
+    if !resource.cluster.set_score(None)? {
+        return Ok(());
+    }
+    let reason = reason.map_or_else(|| "the server is gone".to_owned(), Reason::to_string);
+    log::warning(&format!("{reason}: this node's promotion score is withdrawn"));
+    match resource.store.record()?.role {
+        Role::Primary => resource.store.pause(SUCCESSION),
+        Role::Replica => Ok(()),
+    }
+}
+
+fn outcome(verdict: Verdict) -> Outcome {
+    match verdict.reason {
+        Some(reason) => Outcome::because(verdict.code, reason.to_string()),
+        None => Outcome::plain(verdict.code),
+    }
+}
+
+/// Pacemaker's tools failed, which is no fault of the server. A failed monitor would restart the server, perhaps the survivor of
+/// a dead primary, which may lose received transactions by that.
+fn unasked(verdict: Verdict, error: &Error) -> Verdict {
+    if matches!(verdict.reason, Some(Reason::Unasked { .. })) {
+        return verdict;
+    }
+    let (how, also) = (error.to_string(), verdict.reason.map(Box::new));
+    Verdict {
+        reason: Some(Reason::Unasked { how, also }),
+        score: Score::Keep,
+        ..verdict
+    }
+}

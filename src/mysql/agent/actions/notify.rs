@@ -1,0 +1,159 @@
+//! notify: before a promotion every survivor reports what it has, after it every replica follows the new primary.
+//!
+//! Pacemaker ignores the result of a notification, so nothing relies on it alone: a promotion asks the survivors without a
+//! report, and a monitor attaches a replica that missed the notification.
+
+use std::time::Duration;
+
+use crate::error::{Error, Result};
+use crate::mysql::agent::replication::{ackers, acknowledge, follow};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::decide::completeness::incompleteness;
+use crate::mysql::state::{Answer, Epoch, PositionReport, Record, ReportedPosition, Role, Seen, Server};
+use crate::ocf::notify::Moment;
+use crate::ocf::{Outcome, log};
+
+/// How long a server without a free connection is asked again.
+const FULL: Duration = Duration::from_secs(2);
+
+pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
+    if !resource.is_clustered() {
+        return Ok(Outcome::SUCCESS);
+    }
+    match resource.context.notify.moment {
+        Some(Moment::PrePromote) => log::phase("report position", || report_position(resource))?,
+        Some(Moment::PostPromote) => after_promotion(resource),
+        Some(Moment::PostStart | Moment::PostStop) => replicas_changed(resource)?,
+        Some(Moment::PreDemote) => before_demotion(resource)?,
+        None => {}
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+/// The receiver is not stopped for this: with both threads stopped, the next start would delete the relay log. The old primary
+/// is off or demoted by now, so no more confirmed transactions can arrive.
+fn report_position(resource: &Resource<'_>) -> Result<()> {
+    let epoch = resource.cluster.epoch()?;
+    match position(resource, epoch.as_ref()) {
+        Ok((position, number)) => resource.cluster.report_position(&PositionReport {
+            epoch: epoch.map_or(0, |epoch| epoch.number),
+            position,
+            number,
+        }),
+        Err(error) => {
+            // The report for an earlier promotion, which came to nothing, must not count for this one.
+            resource.cluster.withdraw_position()?;
+            Err(error)
+        }
+    }
+}
+
+/// What this node has, and the number under which it may acknowledge to the next primary.
+fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedPosition, u64)> {
+    let seen = resource.server.audit(&|| look(resource))?;
+    let record = resource.store.record()?;
+    let is_distrusted = record.is_distrusted(epoch, resource.config.policy);
+    let server = match seen {
+        Seen::Absent => return Ok((ReportedPosition::NoServer, 0)),
+        Seen::Running(_, Answer::Refused(how) | Answer::Silent(how)) => {
+            log::warning(&format!("this node cannot report what it has: {how}"));
+            return Ok((ReportedPosition::NoAnswer, 0));
+        }
+        Seen::Running(_, Answer::Server(_)) if is_distrusted => return Ok((ReportedPosition::Quarantined, 0)),
+        Seen::Running(_, Answer::Server(server)) => server,
+    };
+    if server.may_resume_applier() {
+        resource.server.connect()?.start_applier()?;
+    }
+    if let Some(epoch) = epoch {
+        acknowledge::note_completion(resource, &server, epoch)?;
+        resource.remember(|record| record.awaits_successor_of = epoch.number)?;
+    }
+    let incomplete = epoch.and_then(|epoch| incompleteness(&server, &record, epoch, resource.cluster.own_name()));
+    let number = next_number(resource, &server, &record, epoch);
+    // What somebody wrote on this replica is not for the others.
+    let known = record.own_transactions.as_ref().filter(|_| !record.dropped_tail);
+    let gtids = match known {
+        Some(known) => server.gtids.without_own(server.server_id, &server.server_uuid, known),
+        None => server.gtids,
+    };
+    let gtids = gtids.in_short();
+    let position = match incomplete {
+        None => ReportedPosition::Complete(gtids),
+        Some(reason) => {
+            log::warning(&format!("this node's position proves nothing: {reason}"));
+            ReportedPosition::Incomplete(gtids)
+        }
+    };
+    Ok((position, number))
+}
+
+/// A new number, because this node will change its source. It keeps its number if it is connected to the next primary already,
+/// from a time when that was primary before.
+fn next_number(resource: &Resource<'_>, server: &Server, record: &Record, epoch: Option<&Epoch>) -> u64 {
+    let next_primary = resource.context.notify.primary_after();
+    let stays = next_primary.is_some() && resource.source_of(server).as_deref() == next_primary;
+    let failed = server.link.as_ref().is_some_and(|link| link.applier_error.is_some());
+    if !resource.config.policy.semi_sync || failed {
+        0
+    } else if stays && record.acker.has_all_received(server) {
+        record.acker.number
+    } else {
+        record.acker.next(resource.listed_number(epoch))
+    }
+}
+
+/// When the primary fails, its clients may take all connections of this server for a moment.
+fn look(resource: &Resource<'_>) -> Result<Seen> {
+    let answered = resource.wait("a free connection", FULL, || {
+        let seen = resource.look()?;
+        let is_full = matches!(seen, Seen::Running(_, Answer::Refused(_)));
+        Ok((!is_full).then_some(seen))
+    });
+    match answered {
+        Err(Error::Timeout { .. }) => resource.look(),
+        other => other,
+    }
+}
+
+fn after_promotion(resource: &Resource<'_>) {
+    let primary = resource.context.notify.primary_after();
+    let Some(primary) = primary.filter(|primary| *primary != resource.cluster.own_name()) else {
+        return;
+    };
+    let followed = log::phase("follow", || {
+        follow::run(resource, primary, resource.cluster.epoch()?.as_ref())
+    });
+    match followed {
+        Ok(None) => {}
+        Ok(Some(reason)) => log::error(&reason.to_string()),
+        Err(error) => log::warning(&format!("cannot follow {primary} yet: {error}")),
+    }
+}
+
+/// The primary checks its list at once: commits may wait for a replica that was just stopped or fenced.
+fn replicas_changed(resource: &Resource<'_>) -> Result<()> {
+    if resource.store.record()?.role != Role::Primary {
+        return Ok(());
+    }
+    // A primary that crashed is about to be demoted.
+    let Seen::Running(_, Answer::Server(server)) = look(resource)? else {
+        return Ok(());
+    };
+    let gone = resource.context.notify.stopped().into_iter().collect();
+    log::phase("acknowledgements", || ackers::check(resource, &server, &gone)).map(drop)
+}
+
+/// A restored old configuration often moves the primary: the epoch must be right before that.
+fn before_demotion(resource: &Resource<'_>) -> Result<()> {
+    resource.audit_files();
+    let record = resource.store.record()?;
+    if record.role == Role::Primary
+        && let Err(error) = ackers::restore_epoch(resource, &record)
+    {
+        log::warning(&format!(
+            "cannot compare the cluster's epoch with this primary's: {error}"
+        ));
+    }
+    Ok(())
+}

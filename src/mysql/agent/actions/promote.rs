@@ -1,0 +1,299 @@
+//! promote: execute what was received, compare with every survivor, fetch what only a survivor has, write the epoch, enable
+//! semi-synchronous replication, allow writes last, verify.
+//!
+//! No statement that may delete received transactions runs before all of them are executed.
+
+use std::time::Duration;
+
+use crate::error::{During, Error, Result};
+use crate::mysql::agent::replication::{acknowledge, source, survivors};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::decide::candidacy::Candidacy;
+use crate::mysql::decide::promote::{Promotion, Proof, next_step, stuck_survivor};
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::decide::score;
+use crate::mysql::decide::start::risk;
+use crate::mysql::gtid::Position;
+use crate::mysql::node::Database;
+use crate::mysql::state::{Acker, Epoch, LogFile, Record, Risk, Role, Server, Thread};
+use crate::ocf::{OcfCode, Outcome, log};
+use crate::sys::clock;
+use crate::sys::deadline::Deadline;
+
+/// How often the applier's progress is checked.
+const APPLIER: Duration = Duration::from_millis(10);
+/// How often a survivor is asked whether it has executed what it received.
+const SURVIVOR: Duration = Duration::from_millis(50);
+/// How long a survivor may take to answer.
+const ASK: Duration = Duration::from_secs(1);
+/// How long the applier may wait for the same lock, or the receiver for a connection, before the promotion is refused.
+const BLOCKED: Duration = Duration::from_secs(5);
+/// Kept back from the action's time, so that a promotion that takes too long is refused and not killed.
+const RESERVE: Duration = Duration::from_secs(3);
+
+pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
+    let outcome = promote(resource);
+    let promoted = outcome.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success);
+    // With its score, Pacemaker would promote this node again at once. A monitor sets it when a promotion would succeed.
+    if !promoted && let Err(error) = resource.cluster.set_score(None) {
+        log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
+    }
+    outcome
+}
+
+fn promote(resource: &Resource<'_>) -> Result<Outcome> {
+    // Pacemaker runs no monitor meanwhile: a server that hangs must be found here.
+    resource.observe_audited()?;
+    let mut database = resource.server.connect()?;
+    let candidacy = if resource.is_clustered() {
+        let server = database.observe()?;
+        log::phase("collect positions", || survivors::candidacy(resource, &server))?
+    } else {
+        Candidacy::alone(resource.config.policy)
+    };
+    match log::phase("prove", || prove(resource, database.as_mut(), &candidacy))? {
+        Ruling::AlreadyPrimary => {}
+        Ruling::Refused(reason) => {
+            return Ok(Outcome::because(OcfCode::ErrGeneric, format!("not promoted: {reason}")));
+        }
+        Ruling::Allowed(proof) => log::phase("open", || open(resource, database.as_mut(), &candidacy, proof))?,
+    }
+    if let Err(error) = resource.cluster.set_score(Some(score::PRIMARY)) {
+        // The server is the primary. The next monitor sets the score.
+        log::warning(&format!("cannot set the primary's promotion score yet: {error}"));
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+enum Ruling {
+    AlreadyPrimary,
+    Allowed(Proof),
+    Refused(Reason),
+}
+
+/// Looks, decides and acts until this server has everything that any survivor has, or cannot get it.
+fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candidacy) -> Result<Ruling> {
+    let deadline = resource.context.deadline.keeping(RESERVE);
+    let mut record = resource.store.record()?;
+    let mut unlocked: Option<Deadline> = None;
+    loop {
+        let server = database.observe()?;
+        let source = resource.source_of(&server);
+        let (awaited, pause) = match next_step(&server, &record, source.as_deref(), candidacy) {
+            Promotion::AlreadyPrimary => return Ok(Ruling::AlreadyPrimary),
+            Promotion::Refuse(reason) => return Ok(Ruling::Refused(reason)),
+            Promotion::Open(proof) => return Ok(Ruling::Allowed(proof)),
+            Promotion::Wait { pending } => (pending, APPLIER),
+            Promotion::Salvage => {
+                salvage(resource, database, server).during("applying the relay log")?;
+                record = resource.store.record()?;
+                continue;
+            }
+            Promotion::StartApplier => {
+                database.start_applier()?;
+                (server.gtids.pending(), APPLIER)
+            }
+            Promotion::Await { from, lacking, refused } => {
+                let survivor = resource.cluster.ask(&from, ASK).ok();
+                if let Some(reason) = survivor.and_then(|survivor| stuck_survivor(&survivor, &from, &lacking)) {
+                    return Ok(Ruling::Refused(reason));
+                }
+                if refused {
+                    database.start_replication()?;
+                }
+                (lacking, SURVIVOR)
+            }
+            Promotion::Fetch { from, lacking } => {
+                log::info(&format!(
+                    "{from} has transactions up to {lacking} that are missing here: fetching them"
+                ));
+                let fetched = fetch(resource, database, server.clone(), candidacy, &from, &lacking);
+                fetched.during(format!("fetching from {from}"))?;
+                (lacking, APPLIER)
+            }
+        };
+        resource.server.report_backlog(&server);
+        let position = server.gtids.resume_position().to_string();
+        let standstill = resource.store.unchanged_for("applying", &position)?;
+        if standstill >= BLOCKED
+            && let Some(reason) = blocked(database, &server)?
+        {
+            match (&reason, &unlocked) {
+                // A backup, or somebody who reads. A demotion or a stop would not wait for them either.
+                (Reason::ApplierBlocked(_), None) => {
+                    log::warning(&format!(
+                        "{reason}: ending all sessions, as this node is needed as primary"
+                    ));
+                    // Readers may come back whatever became of that: this node may stay a replica.
+                    let ended = database.end_sessions(&[]);
+                    database.allow_readers().and(ended)?;
+                    unlocked = Some(deadline.within(BLOCKED));
+                }
+                (Reason::ApplierBlocked(_), Some(limit)) if !limit.expired() => {}
+                _ => return Ok(Ruling::Refused(reason)),
+            }
+        }
+        let stall_limit = resource.config.apply_stall_timeout.unwrap_or(Duration::MAX);
+        if deadline.expired() || standstill.min(deadline.age()) > stall_limit {
+            return Ok(Ruling::Refused(Reason::StillExecuting(awaited)));
+        }
+        // A transaction that takes long need not be checked so often.
+        resource.store.pause(pause.max(standstill / 20))?;
+    }
+}
+
+/// Applies what it can of the relay log, and gives up the rest.
+fn salvage(resource: &Resource<'_>, database: &mut dyn Database, server: Server) -> Result<()> {
+    // Readers may hold locks.
+    let ended = database.end_sessions(&[]);
+    database.allow_readers().and(ended)?;
+    let server = source::stop_replication(resource, database, server)?;
+    resource.server.salvage(database)?;
+    source::stop_replication(resource, database, server)?;
+    database.forget_source()
+}
+
+/// What does not end by waiting. An applier that works is waited for, however long one transaction takes.
+fn blocked(database: &mut dyn Database, server: &Server) -> Result<Option<Reason>> {
+    if !server.gtids.pending().is_empty() {
+        return Ok(database.lock_blocking_applier()?.map(Reason::ApplierBlocked));
+    }
+    let link = server.link.as_ref().filter(|link| link.receiver == Thread::Connecting);
+    Ok(link.map(|link| {
+        let error = link.receiver_error.as_ref();
+        Reason::NotConnected {
+            source_node: link.source.clone(),
+            how: error.map_or_else(String::new, |error| format!(": {}", error.text)),
+        }
+    }))
+}
+
+/// Replicates from a survivor that has more. Everything received is executed: this deletes the relay log.
+fn fetch(
+    resource: &Resource<'_>,
+    database: &mut dyn Database,
+    server: Server,
+    candidacy: &Candidacy,
+    from: &str,
+    lacking: &Position,
+) -> Result<()> {
+    let server = stop_replication(resource, database, server, candidacy)?;
+    source::keep_commit_order(database, lacking, None)?;
+    source::change_source(resource, database, &server, from, None)
+}
+
+/// Stops replication where everything received is executed, and notes that: it remains true whatever becomes of the promotion.
+///
+/// # Errors
+/// When the source sent more in the last moment. A change of the source would delete that.
+fn stop_replication(
+    resource: &Resource<'_>,
+    database: &mut dyn Database,
+    server: Server,
+    candidacy: &Candidacy,
+) -> Result<Server> {
+    if let Some(epoch) = &candidacy.epoch {
+        acknowledge::note_completion(resource, &server, epoch)?;
+    }
+    let server = source::stop_replication(resource, database, server)?;
+    let pending: Position = server.gtids.pending();
+    if pending.is_empty() {
+        return Ok(server);
+    }
+    Err(Error::State(format!(
+        "transactions up to {pending} arrived while this node was being promoted: its former source still sends; the relay \
+         log is kept"
+    )))
+}
+
+/// Turns the server into the primary. The epoch is written before the first statement that cannot be taken back.
+fn open(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candidacy, proof: Proof) -> Result<()> {
+    let server = database.observe()?;
+    let server = stop_replication(resource, database, server, candidacy)?;
+    let epoch = next_epoch(resource, &server, candidacy, proof)?;
+    let required = epoch.required;
+    resource.remember(|record| record.opening = epoch.number)?;
+    if resource.is_clustered() {
+        declare(resource, &epoch)?;
+    }
+    let risk = risk(&server, &resource.store.boot_id()?);
+    let binlog = resource.server.binlog_end(&server.binlog_base)?.map(|end| end.file);
+    resource.remember(|record| *record = primary_record(record, &server, epoch, risk, binlog))?;
+    if server.link.is_some() {
+        database.forget_source()?;
+    }
+    if required > 0 {
+        database.enable_semi_sync(required)?;
+    } else if server.semi_sync.source_enabled {
+        database.disable_semi_sync()?;
+    }
+    database.enable_writes()?;
+    if resource.config.event_scheduler
+        && let Err(error) = database.run_events(true)
+    {
+        log::error(&format!("this primary runs no events: {error}"));
+    }
+    verify(&database.observe()?, required)
+}
+
+fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, proof: Proof) -> Result<Epoch> {
+    let ended = candidacy.epoch.as_ref();
+    let position = server.gtids.resume_position();
+    Ok(Epoch {
+        number: ended.map_or(0, |epoch| epoch.number) + 1,
+        node: resource.cluster.own_name().to_owned(),
+        server_id: server.server_id,
+        opened_at: clock::utc_stamp(),
+        former: ended.map(|epoch| epoch.node.clone()),
+        cause: candidacy.cause(),
+        proven: proof.proven,
+        unproven_before: ended.map_or(0, Epoch::last_unproven),
+        evidence: proof.evidence,
+        ackers: candidacy.first_ackers(),
+        required: candidacy.first_required(server.semi_sync.most),
+        baseline: position.clone(),
+        position,
+        version: 1,
+        generation: candidacy.next_generation(&resource.store.record()?),
+    })
+}
+
+fn primary_record(old: &Record, server: &Server, epoch: Epoch, risk: Option<Risk>, binlog: Option<LogFile>) -> Record {
+    let mut acker: Acker = old.acker.clone();
+    acker.retire(None);
+    Record {
+        role: Role::Primary,
+        datadir_id: old.datadir_id.clone(),
+        replaced: old.replaced.clone(),
+        binlog_base: server.binlog_base.clone(),
+        risk,
+        generation: epoch.generation,
+        primary_binlog: binlog,
+        epoch: Some(epoch),
+        acker,
+        ..Record::default()
+    }
+}
+
+fn declare(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
+    let strength = if epoch.proven { "proven" } else { "not proven" };
+    log::info(&format!(
+        "epoch {} opens at {}: {} ({strength})",
+        epoch.number, epoch.position, epoch.evidence
+    ));
+    let stored = resource.cluster.store_epoch(epoch);
+    stored.during("writing the epoch to the cluster")
+}
+
+fn verify(server: &Server, required: usize) -> Result<()> {
+    let waits = server.semi_sync.waits_for();
+    if !server.read_only && server.link.is_none() && waits >= required {
+        return Ok(());
+    }
+    Err(Error::State(format!(
+        "the server is not the primary that it should be: read_only={}, replicates={}, commits wait for {waits} \
+         acknowledgements, should be {required}",
+        server.read_only,
+        server.link.is_some()
+    )))
+}

@@ -1,0 +1,168 @@
+//! start: the server runs, read-only, and follows the primary if there is one. Never promotes.
+
+use super::demote::{close, record_replica};
+use crate::error::{Error, Result};
+use crate::mysql::agent::replication::{acknowledge, follow};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::agent::upgrade;
+use crate::mysql::decide::start::{Recovery, damage, recovery};
+use crate::mysql::server::datadir;
+use crate::mysql::state::{Damage, Epoch, Liveness, Record, Role, Server};
+use crate::ocf::{Outcome, log};
+
+pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
+    let record = record_of_data(resource)?;
+    let epoch = match resource.cluster.epoch() {
+        Err(error) if !error.is_unreadable() => return Err(error),
+        epoch => epoch,
+    };
+    let known = epoch.as_ref().ok().and_then(Option::as_ref);
+    let own_name = resource.cluster.own_name();
+    let server = match resource.server.liveness()? {
+        Liveness::Running(_) => {
+            log::info("a server runs already on this data directory: taking it over");
+            log::phase("server ready", || resource.server.await_ready())?
+        }
+        Liveness::Absent => {
+            let recovery = recovery(&record, known, own_name, resource.config.policy);
+            let recovery = before_launch(resource, recovery, &record, &epoch)?;
+            resource.server.launch(recovery)?
+        }
+    };
+    // Again, because a launch may replace the data (MySQL's CLONE), or create them.
+    record_of_data(resource)?;
+    let datadir_id = resource.server.datadir_id()?;
+    resource.remember(|record| record.datadir_id = datadir_id)?;
+    log::phase("close", || make_replica(resource, &server))?;
+    if let Err(error) = upgrade::launch(resource.config, &server.version) {
+        log::warning(&error.to_string());
+    }
+    match &epoch {
+        Err(error) => log::warning(&format!("replication is not started yet: {error}")),
+        Ok(_) if resource.is_clustered() => attach(resource, known),
+        Ok(_) => open_without_cluster(resource, &record)?,
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+/// This node's record, or a new one if somebody replaced the data.
+///
+/// # Errors
+/// When the data are gone: their file system is not mounted.
+fn record_of_data(resource: &Resource<'_>) -> Result<Record> {
+    let record = resource.store.record()?;
+    let found = resource.server.datadir_id()?;
+    let datadir = resource.config.datadir.display();
+    if record.datadir_id.is_empty() && found.is_empty() && resource.is_clustered() {
+        return Err(Error::State(format!(
+            "{datadir} has no data: `baton rebuild` copies those of another node"
+        )));
+    }
+    if record.datadir_id.is_empty() || datadir::is_same(&record.datadir_id, &found) {
+        return Ok(record);
+    }
+    if found.is_empty() {
+        return Err(Error::State(format!(
+            "{datadir} had data when the server ran last, and has none: mount its file system, or `baton rebuild`"
+        )));
+    }
+    log::warning("somebody replaced the data since the server ran last: this node's record is not about them");
+    let record = record.of_other_data(found);
+    resource.store.store_record(&record)?;
+    Ok(record)
+}
+
+/// Notes what must be known even if the launch is interrupted. Returns how to recover: without a copy of the binary log's end,
+/// nothing is removed from it.
+fn before_launch(
+    resource: &Resource<'_>,
+    recovery: Recovery,
+    record: &Record,
+    epoch: &Result<Option<Epoch>>,
+) -> Result<Recovery> {
+    let copied = match recovery {
+        Recovery::Truncate => log::phase("copy the binary log's end", || resource.server.copy_binlog_tail(record)),
+        Recovery::Commit => Ok(()),
+    };
+    let recovery = match copied {
+        Ok(()) => recovery,
+        Err(error) => {
+            log::error(&format!(
+                "nothing is removed from the binary log, as it cannot be copied: {error}"
+            ));
+            Recovery::Commit
+        }
+    };
+    resource.audit_files();
+    let boot_id = resource.store.boot_id()?;
+    resource.remember(|record| {
+        // The primary removes a replica from the list when it sees it stop, and must not find it acknowledging again.
+        match epoch {
+            Ok(epoch) => record.acker.retire(resource.listed_number(epoch.as_ref())),
+            Err(_) if record.acker.used.is_some() => record.acker.retire(None),
+            // Nothing says which numbers were used. A guess could make the listed one look unused, which counts as proof.
+            Err(_) => {}
+        }
+        if let Some(risk) = record.risk.take().filter(|_| record.role == Role::Primary) {
+            record.damage = damage(&risk, &boot_id);
+        }
+        record.quarantined |= record.damage == Some(Damage::Tables);
+        if recovery == Recovery::Truncate {
+            record.dropped_tail = true;
+            // Truncation may replace the newest file.
+            record.primary_binlog = None;
+        }
+    })?;
+    Ok(recovery)
+}
+
+/// Brings the server to the state of a replica, whatever state it came up in or was found in, and records that.
+fn make_replica(resource: &Resource<'_>, server: &Server) -> Result<()> {
+    if !server.fully_read_only {
+        close(resource)?;
+    }
+    let mut database = resource.server.connect()?;
+    if server.semi_sync.source_enabled {
+        database.disable_semi_sync()?;
+    }
+    database.run_events(false)?;
+    let after = database.observe()?;
+    if !after.fully_read_only || after.semi_sync.source_enabled {
+        return Err(Error::State(
+            "the server did not stay read-only after its start".to_owned(),
+        ));
+    }
+    record_replica(resource, after)
+}
+
+/// Follows the primary that Pacemaker names. If there is none, or it cannot be reached yet, the next notification or monitor
+/// attaches this server.
+fn attach(resource: &Resource<'_>, epoch: Option<&Epoch>) {
+    let primary = resource.context.notify.primary_now();
+    let Some(primary) = primary.filter(|primary| *primary != resource.cluster.own_name()) else {
+        return;
+    };
+    match log::phase("attach", || follow::run(resource, primary, epoch)) {
+        // The primary checks its list when Pacemaker tells it of this start: it must find this replica's request.
+        Ok(None) => {
+            let checked = resource
+                .observe()
+                .and_then(|server| acknowledge::check(resource, &server));
+            if let Err(error) = checked {
+                log::warning(&format!("this replica does not ask to acknowledge yet: {error}"));
+            }
+        }
+        Ok(Some(reason)) => log::warning(&reason.to_string()),
+        Err(error) => log::warning(&format!("cannot follow {primary} yet: {error}")),
+    }
+}
+
+/// A server without a cluster accepts writes, unless it ever was part of a replicated set.
+fn open_without_cluster(resource: &Resource<'_>, record: &Record) -> Result<()> {
+    let server = resource.observe()?;
+    if record.last_opened() > 0 || server.link.is_some() {
+        log::warning("this server took part in replication: it stays read-only until it is promoted");
+        return Ok(());
+    }
+    resource.server.connect()?.enable_writes()
+}

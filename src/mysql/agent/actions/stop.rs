@@ -1,0 +1,90 @@
+//! stop: no server runs on the data directory, proven. Needs no pid file, no client program, and no valid parameter but the data
+//! directory. With the administrator's credentials the server may stop faster.
+
+use std::path::Path;
+use std::time::Duration;
+
+use crate::cluster::Cluster;
+use crate::error::{Error, Result};
+use crate::mysql::agent::host::{self, Host};
+use crate::mysql::agent::replication::acknowledge;
+use crate::mysql::config::Config;
+use crate::mysql::server::{connect, daemon, owner};
+use crate::mysql::state::Liveness;
+use crate::ocf::env::Context;
+use crate::ocf::params::Strictness;
+use crate::ocf::{Outcome, log};
+
+/// How long the server may take for an answer before it is stopped without preparation.
+const ANSWER: Duration = Duration::from_secs(3);
+
+pub(crate) fn run(context: &Context) -> Result<Outcome> {
+    let params = context.parameters(Strictness::DefaultForReloadable);
+    let datadir = Path::new(params.text("datadir").unwrap_or_default());
+    if !datadir.is_absolute() {
+        let shown = datadir.display();
+        return Err(Error::State(format!(
+            "datadir=\"{shown}\" is not an absolute path: cannot prove that it is stopped"
+        )));
+    }
+    if let Liveness::Running(server) = daemon::find(datadir)? {
+        if !server.is_frozen() && !server.is_ending() {
+            prepare(context);
+        }
+        log::phase("stop server", || daemon::stop(datadir, context.deadline))?;
+    }
+    if context.promotable {
+        // What Pacemaker thinks of this node must not keep the server running, so this comes last.
+        let withdrawn = Cluster::open(context).and_then(|cluster| withdraw(context, &cluster));
+        if let Err(error) = withdrawn {
+            log::warning(&format!("cannot withdraw this node's score: {error}"));
+        }
+    }
+    if let Err(error) = owner::release(datadir) {
+        log::warning(&error.to_string());
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+/// Lets a replica execute what it received, and ends what would delay the shutdown. The server is stopped whatever fails here.
+fn prepare(context: &Context) {
+    if context.promotable
+        && let Err(error) = log::phase("execute what was received", || complete(context))
+    {
+        log::warning(&format!(
+            "this node may be unable to prove that it has everything, if the primary fails as well: {error}"
+        ));
+    }
+    let prepared = Config::from(context)
+        .and_then(|config| connect::local(&config, ANSWER.min(context.deadline.remaining() / 4)))
+        .and_then(|mut database| database.prepare_shutdown());
+    if let Err(error) = prepared {
+        log::debug(&format!("sessions and replication end with the server: {error}"));
+    }
+}
+
+fn complete(context: &Context) -> Result<()> {
+    let config = Config::from(context)?;
+    let host = Host::open(context, &config, Some(ANSWER))?;
+    acknowledge::complete(&host.resource())
+}
+
+/// Tries all of it, and reports the first that failed.
+fn withdraw(context: &Context, cluster: &Cluster) -> Result<()> {
+    let params = context.parameters(Strictness::DefaultForReloadable);
+    let score = cluster.withdraw_score();
+    let reader = cluster.set_reader_attribute(params.text("reader_attribute"), "0");
+    let fact = |what| host::fact(&context.instance, what);
+    let position = cluster.delete_private(&fact("position"));
+    let acker = cluster.publish_private(&fact("acker"), None);
+    let condition = cluster.publish_private(&fact("condition"), None);
+    let health = cluster.set_unwell(false);
+    let standing = cluster.publish_private(&fact("standing"), None);
+    score
+        .and(reader)
+        .and(position)
+        .and(acker)
+        .and(standing)
+        .and(condition)
+        .and(health)
+}

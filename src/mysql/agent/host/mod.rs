@@ -1,0 +1,93 @@
+//! The real node: its server, its files, Pacemaker's tools. Implements the seams of `node.rs`; decides nothing.
+
+mod attributes;
+mod audit;
+mod backlog;
+mod cluster;
+pub(crate) mod history;
+pub(crate) mod locks;
+mod rebuild;
+mod record;
+mod recover;
+mod server;
+pub(crate) mod store;
+
+use std::cell::{Cell, RefCell};
+use std::time::Duration;
+
+use super::resource::Resource;
+use crate::cluster::Cluster;
+use crate::error::Result;
+use crate::mysql::config::Config;
+use crate::mysql::state::Condition;
+use crate::ocf::env::Context;
+pub(crate) use attributes::UnreadableAttribute;
+pub(crate) use cluster::{fact, unreadable_option};
+pub(crate) use store::directory;
+
+pub(crate) struct Host<'a> {
+    context: &'a Context,
+    config: &'a Config,
+    /// None for a server without a cluster.
+    cluster: Option<Cluster>,
+    /// How long a connection to the local server waits for one answer.
+    patience: Duration,
+    /// What this action has found wrong, and published.
+    condition: RefCell<Option<Condition>>,
+    /// The unreadable state that blocks this node's promotion.
+    blocker: RefCell<Option<String>>,
+    unreadable_attributes: RefCell<Vec<UnreadableAttribute>>,
+    epoch_read: Cell<EpochRead>,
+}
+
+/// What this action found when it last read the cluster's epoch.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EpochRead {
+    /// Not read, not set, or in the current format.
+    Ordinary,
+    /// The epoch with this number has format 1, so its primary may still run that build.
+    Format1(u64),
+    Unreadable,
+}
+
+impl<'a> Host<'a> {
+    /// `patience`: how long the local server may take for one answer, where that is less than the action may take.
+    ///
+    /// # Errors
+    /// When a promotable clone cannot find out this node's name.
+    pub(crate) fn open(context: &'a Context, config: &'a Config, patience: Option<Duration>) -> Result<Host<'a>> {
+        Ok(Host {
+            context,
+            config,
+            patience: patience.unwrap_or(Duration::MAX),
+            condition: RefCell::new(None),
+            blocker: RefCell::default(),
+            unreadable_attributes: RefCell::default(),
+            epoch_read: Cell::new(EpochRead::Ordinary),
+            cluster: context.promotable.then(|| Cluster::open(context)).transpose()?,
+        })
+    }
+
+    pub(crate) fn resource(&self) -> Resource<'_> {
+        Resource {
+            context: self.context,
+            config: self.config,
+            server: self,
+            cluster: self,
+            store: self,
+        }
+    }
+
+    /// With a reason, this action publishes it as the node's condition and gives a replica no promotion score.
+    pub(crate) fn block_promotion(&self, reason: Option<String>) {
+        self.blocker.replace(reason);
+    }
+
+    pub(crate) fn saw_unreadable_epoch(&self) -> bool {
+        self.epoch_read.get() == EpochRead::Unreadable
+    }
+
+    fn instance(&self) -> &str {
+        &self.context.instance
+    }
+}

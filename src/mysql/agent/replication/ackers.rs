@@ -1,0 +1,256 @@
+//! The primary's part in acknowledgements: keeps the list of its epoch true, and ends waits that are in vain.
+//!
+//! Only the primary's agent changes the list, and only as `decide::ackers` says.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::cluster::Running;
+use crate::error::{During, Error, Result};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::decide::ackers::{ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step};
+use crate::mysql::gtid::Position;
+use crate::mysql::state::{Epoch, Record, Server};
+use crate::ocf::log;
+
+/// No situation needs more steps than: wait for more, write, wait for fewer. If the list changes more often than that, the
+/// next monitor goes on.
+const STEPS: usize = 8;
+/// How long an acker may take to say what it received.
+const ASK: Duration = Duration::from_secs(1);
+
+/// How often a primary with nothing else to do verifies the epoch in the CIB, and what its ackers received.
+const COMPARE: Duration = Duration::from_secs(60);
+
+/// The result of a check of the list.
+#[derive(Debug)]
+pub(crate) enum Checked {
+    /// The local server alone showed that nothing is to be done.
+    Settled,
+    /// The cluster was asked, and the list may have changed.
+    Updated,
+    /// Another node was promoted since.
+    Superseded(Box<Epoch>),
+}
+
+/// What was found before the first step.
+struct Findings {
+    position: Position,
+    /// One of the steps puts these right.
+    stalled: bool,
+    unacknowledged: bool,
+}
+
+/// Checks the list, and changes it where necessary. `gone` are nodes whose server has certainly ended.
+///
+/// # Errors
+/// When the cluster cannot be asked or told. The present list is still true then.
+pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<String>) -> Result<Checked> {
+    let record = resource.store.record()?;
+    let Some(own) = &record.epoch else {
+        return Ok(Checked::Settled);
+    };
+    let mut findings = Findings {
+        position: server.binlog_position.clone(),
+        stalled: is_stalled(resource, server, own)?,
+        unacknowledged: server.semi_sync.unacknowledged != record.unacknowledged,
+    };
+    let policy = resource.config.policy;
+    let settled = is_settled(own, &server.semi_sync, policy, resource.context.instances);
+    let nothing_new = settled && gone.is_empty() && !findings.stalled && !findings.unacknowledged;
+    if nothing_new {
+        if !resource.store.is_time_to_compare(COMPARE)? {
+            return Ok(Checked::Settled);
+        }
+        findings.unacknowledged = is_undelivered(resource, server, own);
+    }
+    for _ in 0..STEPS {
+        let record = resource.store.record()?;
+        let Some(own) = &record.epoch else { break };
+        match compare_epochs(resource.cluster.epoch()?, own) {
+            ClusterEpoch::Later(epoch) => return Ok(Checked::Superseded(epoch)),
+            // A primary that accepts no writes has nothing to add.
+            ClusterEpoch::Older if server.read_only => break,
+            ClusterEpoch::Older => write_back(resource, own)?,
+            ClusterEpoch::Own => {}
+        }
+        if !step(resource, &record, own, gone, &mut findings)? {
+            break;
+        }
+    }
+    Ok(Checked::Updated)
+}
+
+/// Restores the epoch in the cluster's configuration before a demotion: after it, no node would do that.
+///
+/// # Errors
+/// When the cluster cannot be asked or told.
+pub(crate) fn restore_epoch(resource: &Resource<'_>, record: &Record) -> Result<()> {
+    let Some(own) = &record.epoch else { return Ok(()) };
+    match compare_epochs(resource.cluster.epoch()?, own) {
+        ClusterEpoch::Older => write_back(resource, own),
+        ClusterEpoch::Own | ClusterEpoch::Later(_) => Ok(()),
+    }
+}
+
+fn write_back(resource: &Resource<'_>, own: &Epoch) -> Result<()> {
+    log::warning(&format!(
+        "the cluster's configuration lacks the last change of this primary: writing epoch {} again",
+        own.number
+    ));
+    resource.cluster.store_epoch(own).during("writing back the epoch")
+}
+
+/// Makes one change; returns whether there may be more to do.
+fn step(
+    resource: &Resource<'_>,
+    record: &Record,
+    own: &Epoch,
+    gone: &BTreeSet<String>,
+    findings: &mut Findings,
+) -> Result<bool> {
+    let mut statuses = resource.cluster.acker_statuses()?;
+    // A part of the cluster without quorum decides nothing.
+    let Some(running) = resource.cluster.running()? else {
+        return Ok(false);
+    };
+    statuses.retain(|node, _| running.active.contains(node));
+    let gone = leaving(resource, own, gone, &running);
+    let mut database = resource.server.connect()?;
+    // Read last: so this position has everything that the leaving replicas acknowledged.
+    let server = database.observe()?;
+    let mut situation = Situation {
+        behind: 0,
+        epoch: own,
+        statuses: &statuses,
+        gone: &gone,
+        semi_sync: &server.semi_sync,
+        stalled: findings.stalled,
+        unacknowledged: findings.unacknowledged,
+        policy: resource.config.policy,
+        instances: resource.context.instances,
+    };
+    if matches!(list_step(&situation), ListStep::WaitFor(more) if more > server.semi_sync.waits_for()) {
+        situation.behind = behind(resource, own, &findings.position);
+    }
+    match list_step(&situation) {
+        ListStep::Nothing => return Ok(false),
+        ListStep::Write { ackers, required } => {
+            let unacknowledged = server.semi_sync.unacknowledged;
+            let epoch = Epoch {
+                ackers,
+                required,
+                baseline: server.binlog_position,
+                version: own.version + 1,
+                ..own.clone()
+            };
+            write(resource, record, epoch, unacknowledged)?;
+            findings.unacknowledged = false;
+        }
+        ListStep::WaitFor(fewer) if fewer < server.semi_sync.waits_for() => {
+            // The other side of a broken link may have quorum too, and must not decide by the old list.
+            if !resource.cluster.is_replicated(own)? {
+                log::warning("commits go on waiting: no other node has the new list of ackers yet");
+                return Ok(false);
+            }
+            if fewer > 0 {
+                database.enable_semi_sync(fewer)?;
+            } else {
+                log::warning("commits wait for no replica: what is confirmed from now on is on this node alone");
+                database.disable_semi_sync()?;
+                findings.stalled = false;
+            }
+        }
+        ListStep::WaitFor(acknowledgements) => {
+            log::info(&format!("commits wait for {acknowledgements} acknowledgements"));
+            database.enable_semi_sync(acknowledgements)?;
+        }
+    }
+    Ok(true)
+}
+
+/// Whether too few ackers have what this primary committed, for example because a replica outside the cluster acknowledges.
+fn is_undelivered(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> bool {
+    // MariaDB's position includes commits that still wait for their ACK.
+    let none_waits = |server: &Server| server.semi_sync.waiting == 0;
+    none_waits(server)
+        && behind(resource, epoch, &server.gtids.resume_position()) + epoch.required > epoch.ackers.len()
+        && resource.observe().is_ok_and(|later| none_waits(&later))
+}
+
+/// How many ackers have not received what the primary had a moment ago. One that cannot be asked may acknowledge all the same.
+fn behind(resource: &Resource<'_>, epoch: &Epoch, position: &Position) -> usize {
+    let answers = epoch.ackers.keys().map(|acker| resource.cluster.ask(acker, ASK));
+    answers
+        .flatten()
+        .filter(|theirs| !theirs.gtids.has_received(position))
+        .count()
+}
+
+/// Writes this node's own copy first: if the cluster does not get it, the next monitor notices the difference.
+fn write(resource: &Resource<'_>, record: &Record, epoch: Epoch, unacknowledged: u64) -> Result<()> {
+    let names: Vec<&str> = epoch.ackers.keys().map(String::as_str).collect();
+    log::info(&format!(
+        "each transaction after {} is confirmed once {} of these replicas received it: {}",
+        epoch.baseline,
+        epoch.required,
+        names.join(", ")
+    ));
+    resource.store.store_record(&Record {
+        epoch: Some(epoch.clone()),
+        unacknowledged,
+        ..record.clone()
+    })?;
+    resource
+        .cluster
+        .store_epoch(&epoch)
+        .during("writing the list of ackers to the cluster")
+}
+
+/// Whether commits wait for acknowledgements that will not come: because they have waited too long, or because enough ackers
+/// received everything, and their acknowledgements were lost with a connection.
+fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> Result<bool> {
+    let waits = server.semi_sync.waits_for();
+    if waits == 0 {
+        return Ok(false);
+    }
+    let few = server.semi_sync.clients < waits;
+    // As long as a replica acknowledges, the position of a busy server moves all the time.
+    let standstill = match server.semi_sync.waiting {
+        0 => String::new(),
+        _ if few => "too few replicas".to_owned(),
+        _ => server.binlog_position.to_string(),
+    };
+    let lasts = resource.store.unchanged_for("waiting", &standstill)?;
+    if standstill.is_empty() || lasts.is_zero() {
+        return Ok(false);
+    }
+    if lasts >= resource.config.alone_after {
+        log::warning(&format!("commits have waited for {} s", lasts.as_secs()));
+        return Ok(true);
+    }
+    if few {
+        return Ok(false);
+    }
+    let received = epoch.ackers.keys().filter(|acker| {
+        let theirs = resource.cluster.ask(acker, ASK);
+        theirs.is_ok_and(|theirs| theirs.gtids.has_received(&server.binlog_position))
+    });
+    let lost = received.count() >= waits;
+    if lost {
+        log::warning("commits wait for acknowledgements that were lost with a connection: ending the wait");
+    }
+    Ok(lost)
+}
+
+/// The ackers that leave the list: those in `gone`, and those on which, as Pacemaker says, no server runs, if none answers there. One
+/// that Pacemaker has forgotten, as after a refresh, or whose node left the cluster in maintenance, goes on acknowledging.
+fn leaving(resource: &Resource<'_>, epoch: &Epoch, gone: &BTreeSet<String>, running: &Running) -> BTreeSet<String> {
+    // A server that is too busy to answer is there.
+    let nobody_listens = |node: &str| {
+        let answer = resource.cluster.ask(node, ASK);
+        answer.is_err_and(|error| matches!(error.cause(), Error::Connection { .. }))
+    };
+    let has_left = |node: &&String| gone.contains(*node) || !running.active.contains(*node) && nobody_listens(node);
+    epoch.ackers.keys().filter(has_left).cloned().collect()
+}

@@ -1,0 +1,211 @@
+//! A replica's part in acknowledgements: it acknowledges under the number that the cluster's configuration lists for it, and
+//! asks for another one when something that it received may be lost.
+
+use std::time::Duration;
+
+use crate::error::Result;
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::decide::ackers::{AckerStep, acker_step};
+use crate::mysql::decide::completeness::with_epoch;
+use crate::mysql::node::Database;
+use crate::mysql::state::{AckerStatus, Epoch, Link, RelayLog, Request, Server, Thread};
+use crate::ocf::log;
+use crate::sys::deadline::Deadline;
+
+/// How long a server that is to be stopped may take to execute what it received.
+const BACKLOG: Duration = Duration::from_secs(10);
+/// InnoDB refreshes its list of transactions only after nobody has read it for 100 ms.
+const LOCK_CHECKS: Duration = Duration::from_millis(150);
+
+/// Checks a replica that is connected to its source; returns whether something may have changed. `server` was just observed.
+///
+/// # Errors
+/// When the cluster cannot be asked or told. The replica goes on as before then.
+pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
+    let policy = resource.config.policy;
+    let record = resource.store.record()?;
+    if record.restarts_receiver {
+        resource.remember(|record| record.restarts_receiver = false)?;
+    }
+    let acknowledges = server.semi_sync.replica_acknowledges && server.semi_sync.replica_enabled;
+    let is_fit = server.is_fit_to_acknowledge(&record, policy) && record.acker.has_all_received(server);
+    // The usual case needs no question to the cluster.
+    if acknowledges && is_fit && !record.dropped_tail {
+        note_relay_log(resource, server)?;
+        publish(resource, Request::Number(record.acker.number))?;
+        return Ok(false);
+    }
+    if record.acker.relay_log.is_some() && !record.acker.has_all_received(server) {
+        // A MySQL server that is restarted after this does not know it any more.
+        resource.remember(|record| record.acker.relay_log = None)?;
+    }
+    if !acknowledges && !policy.semi_sync {
+        return Ok(false);
+    }
+    let Some(epoch) = resource.cluster.epoch()? else {
+        return Ok(false);
+    };
+    // Everything that this former primary wrote itself is before the position of its successor.
+    if record.dropped_tail && with_epoch(&server.gtids, Some(&epoch)).covers(&epoch.position) {
+        resource.remember(|record| {
+            record.dropped_tail = false;
+            record.own_transactions = Some(server.own_transactions());
+        })?;
+    }
+    match acker_step(server, &record, &epoch, resource.cluster.own_name(), policy) {
+        AckerStep::Continue => publish(resource, Request::Number(record.acker.number))?,
+        AckerStep::Ask(request) => publish(resource, request)?,
+        AckerStep::Start(number) => start(resource, server, &epoch, number)?,
+        AckerStep::Stop => stop(resource, &epoch)?,
+    }
+    Ok(true)
+}
+
+fn start(resource: &Resource<'_>, server: &Server, epoch: &Epoch, number: u64) -> Result<()> {
+    let relay_log = Some(relay_log_of(resource, server)?);
+    resource.remember(|record| record.acker.begin(number, epoch.number, relay_log))?;
+    switch(resource, resource.server.connect()?.as_mut(), true)?;
+    log::info(&format!("this replica acknowledges from now on, as number {number}"));
+    publish(resource, Request::Number(number))?;
+    // The receiver is a new one. If somebody stopped the applier before the next monitor, nothing would show that the relay log is
+    // still the same.
+    let server = resource.observe()?;
+    match resource.store.record()?.acker.has_all_received(&server) {
+        true => note_relay_log(resource, &server),
+        false => Ok(()),
+    }
+}
+
+fn stop(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
+    let mut database = resource.server.connect()?;
+    switch(resource, database.as_mut(), false)?;
+    let server = database.observe()?;
+    let record = resource.store.record()?;
+    if server.semi_sync.replica_acknowledges {
+        // Its applier is stopped: a restart of the receiver would delete what it received.
+        log::warning("this replica acknowledges until it connects to its source again");
+        return publish(resource, Request::Number(record.acker.number));
+    }
+    log::info("this replica no longer acknowledges, until it is listed again");
+    let next = record.acker.next(resource.listed_number(Some(epoch)));
+    publish(
+        resource,
+        match server.is_fit_to_acknowledge(&record, resource.config.policy) {
+            true => Request::Number(next),
+            false => Request::Leave(epoch.number),
+        },
+    )
+}
+
+/// The receiver is restarted for this. The record says so meanwhile, in case the action is interrupted.
+fn switch(resource: &Resource<'_>, database: &mut dyn Database, on: bool) -> Result<()> {
+    resource.remember(|record| record.restarts_receiver = true)?;
+    database.set_acknowledging(on)?;
+    resource.remember(|record| record.restarts_receiver = false)
+}
+
+/// Notes the relay log in which this replica has what it acknowledges. Its marks change one after the other. An epoch that seemed
+/// to have ended, for example while the primary was refreshed, goes on.
+pub(crate) fn note_relay_log(resource: &Resource<'_>, server: &Server) -> Result<()> {
+    let relay_log = relay_log_of(resource, server)?;
+    resource.remember(|record| {
+        record.acker.relay_log = Some(relay_log.after(record.acker.relay_log.take()));
+        record.acker.completed_epoch = 0;
+    })
+}
+
+/// The server's relay log as it is recorded: with the boot ID if it survives a restart of the server, but not a power failure.
+fn relay_log_of(resource: &Resource<'_>, server: &Server) -> Result<RelayLog> {
+    let mut relay_log = server.relay_log.clone();
+    if server.keeps_relay_log && !server.syncs_relay_log {
+        relay_log.unsynced_in_boot = Some(resource.store.boot_id()?);
+    }
+    Ok(relay_log)
+}
+
+/// Notes that everything is executed that this node received in `epoch`, which has ended. From then on, the relay log is no
+/// longer needed as a proof.
+pub(crate) fn note_completion(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> Result<()> {
+    let acker = resource.store.record()?.acker;
+    let is_listed = resource.listed_number(Some(epoch)) == Some(acker.number);
+    let is_executed = acker.has_all_received(server) && server.gtids.pending().is_empty();
+    if !is_listed || !is_executed || acker.completed_epoch == epoch.number {
+        return Ok(());
+    }
+    resource.remember(|record| record.acker.completed_epoch = epoch.number)
+}
+
+/// Before the server is stopped: stops the receiver, and waits until everything received is executed.
+pub(crate) fn complete(resource: &Resource<'_>) -> Result<()> {
+    let server = resource.observe_audited()?;
+    let Some(epoch) = resource.cluster.epoch()? else {
+        return Ok(());
+    };
+    let applies = |link: &Link| link.applier == Thread::Running;
+    if !server.read_only || !server.link.as_ref().is_some_and(applies) {
+        return Ok(());
+    }
+    resource.server.stop_receiver()?;
+    let limit = BACKLOG.min(resource.context.deadline.remaining() / 4);
+    let mut database = resource.server.connect()?;
+    let mut next_check = Deadline::after(Duration::ZERO);
+    let server = resource.wait("the end of the relay log", limit, || {
+        let server = database.observe()?;
+        let is_done = server.gtids.pending().is_empty();
+        if !is_done && next_check.expired() {
+            if database.lock_blocking_applier()?.is_some() {
+                // The session that holds the lock is about to end with the server anyway.
+                database.end_sessions(&[])?;
+            }
+            next_check = Deadline::after(LOCK_CHECKS);
+        }
+        Ok(is_done.then_some(server))
+    })?;
+    note_completion(resource, &server, &epoch)
+}
+
+/// Asks to be listed under the next number.
+pub(crate) fn request_number(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
+    let listed = resource.listed_number(Some(epoch));
+    publish(resource, Request::Number(resource.store.record()?.acker.next(listed)))
+}
+
+/// Asks to leave the list of a primary that this replica does not follow yet. The primary may remove the entry at any moment
+/// after that, so its number is retired first.
+pub(crate) fn withdraw(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
+    let listed = resource.listed_number(Some(epoch));
+    resource.remember(|record| {
+        if listed.is_some_and(|listed| record.acker.may_use(listed)) {
+            record.acker.retire(listed);
+        }
+    })?;
+    publish(resource, Request::Leave(epoch.number))
+}
+
+/// Stops acknowledging, and asks to leave the list of this epoch.
+pub(crate) fn leave(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<()> {
+    let semi_sync = resource.observe()?.semi_sync;
+    if semi_sync.replica_enabled || semi_sync.replica_acknowledges {
+        resource.server.connect()?.set_acknowledging(false)?;
+    }
+    let acknowledges = resource.observe()?.semi_sync.replica_acknowledges;
+    let number = resource.store.record()?.acker.number;
+    publish(
+        resource,
+        match acknowledges {
+            true => Request::Number(number),
+            false => Request::Leave(epoch.map_or(0, |epoch| epoch.number)),
+        },
+    )
+}
+
+pub(crate) fn publish(resource: &Resource<'_>, request: Request) -> Result<()> {
+    let record = resource.store.record()?;
+    resource.cluster.publish_acker_status(&AckerStatus {
+        quarantined: record.quarantined || record.is_barred_by_skips(resource.config.policy),
+        generation: (!record.is_new()).then_some(record.generation),
+        skipped: record.skipped,
+        acker: record.acker,
+        request,
+    })
+}

@@ -1,0 +1,88 @@
+//! How a monitor recognizes a replica that has lost its primary, and finds the current one.
+
+use std::time::Duration;
+
+use super::follow;
+use crate::error::Result;
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::state::{Epoch, Record, Role, Seen, Server, Thread};
+
+/// How often a working replica reads the epoch.
+const COMPARE: Duration = Duration::from_secs(4);
+
+/// A replica that follows no node, lost its source, is quarantined, or waits for the next primary.
+pub(crate) fn needs_primary(server: &Server, record: &Record) -> bool {
+    let receiver = server.link.as_ref().map(|link| link.receiver);
+    let lost = receiver == Some(Thread::Connecting) || receiver == Some(Thread::Stopped) && record.restarts_receiver;
+    let waits = record.quarantined || record.awaits_successor_of > 0;
+    record.role == Role::Replica && server.read_only && (waits || lost || !server.is_attached())
+}
+
+/// A replica whose receiver is stopped, by somebody or by an error. Unlike one that lost its source, it does not try again.
+pub(crate) fn has_stopped(server: &Server, record: &Record) -> bool {
+    let link = server.link.as_ref().filter(|_| server.read_only);
+    record.role == Role::Replica && link.is_some_and(|link| link.receiver == Thread::Stopped)
+}
+
+/// A replica whose receiver the agent has stopped while the applier still works on the relay log.
+pub(crate) fn defers_following(server: &Server, record: &Record) -> bool {
+    let applies = server.link.as_ref().is_some_and(|link| link.applier == Thread::Running);
+    has_stopped(server, record) && record.restarts_receiver && applies && !server.gtids.pending().is_empty()
+}
+
+/// A replica that has stopped, while there is no primary that it could follow again: it may be the next one.
+pub(crate) fn is_orphaned(resource: &Resource<'_>, server: &Server, record: &Record) -> bool {
+    // A cluster that cannot be asked now can be asked next time.
+    let running = || resource.cluster.running().ok().flatten();
+    has_stopped(server, record) && running().is_some_and(|running| running.primary.is_none())
+}
+
+/// A replica whose source is no primary any more, and may send all the same. It heard nothing of the promotion, for example in
+/// maintenance. Or one of an older generation. Looks at once where the source refuses it, and else now and then.
+pub(crate) fn is_left_behind(resource: &Resource<'_>, server: &Server, record: &Record) -> bool {
+    let Some(link) = server.link.as_ref().filter(|_| record.role == Role::Replica) else {
+        return false;
+    };
+    let is_refused = link.receiver == Thread::Stopped && link.receiver_error.is_some();
+    if !is_refused && !resource.store.is_time_to_compare(COMPARE).unwrap_or(false) {
+        return false;
+    }
+    // A cluster that cannot be asked now can be asked next time.
+    let epoch = resource.cluster.epoch().ok().flatten();
+    epoch.is_some_and(|epoch| {
+        let has_other_source = resource.source_of(server).is_some_and(|source| source != epoch.node);
+        epoch.node != resource.cluster.own_name() && (has_other_source || record.broken_history(Some(&epoch)).is_some())
+    })
+}
+
+/// Follows the primary of the cluster's epoch, in case this node missed the notification. Returns why it is quarantined, if it
+/// is.
+///
+/// # Errors
+/// When that node does not serve, or cannot be reached.
+pub(crate) fn find_primary(
+    resource: &Resource<'_>,
+    seen: &Seen,
+    record: &Record,
+    epoch: Option<&Epoch>,
+) -> Result<Option<Reason>> {
+    let quarantined = record.quarantined.then_some(Reason::Quarantined);
+    let Some(epoch) = epoch.filter(|epoch| epoch.node != resource.cluster.own_name()) else {
+        return Ok(quarantined);
+    };
+    let is_successor = record.awaits_successor_of > 0 && epoch.number > record.awaits_successor_of;
+    let reconnects = |server| reconnects(resource, server, record, &epoch.node);
+    if !is_successor && record.broken_history(Some(epoch)).is_none() && seen.server().is_some_and(reconnects) {
+        return Ok(quarantined);
+    }
+    follow::run(resource, &epoch.node, Some(epoch))
+}
+
+/// Whether the receiver tries to reach exactly this primary again, and the primary does not reject it.
+fn reconnects(resource: &Resource<'_>, server: &Server, record: &Record, primary: &str) -> bool {
+    let link = server.link.as_ref();
+    let tries = link.is_some_and(|link| link.receiver != Thread::Stopped && link.rejection().is_none());
+    let is_same = resource.source_of(server).as_deref() == Some(primary);
+    tries && is_same && server.is_attached() && !record.quarantined
+}

@@ -1,0 +1,8 @@
+//! What several actions do about replication: keep the list of ackers, acknowledge, follow a primary, ask the survivors.
+
+pub(crate) mod ackers;
+pub(crate) mod acknowledge;
+pub(crate) mod detached;
+pub(crate) mod follow;
+pub(crate) mod source;
+pub(crate) mod survivors;

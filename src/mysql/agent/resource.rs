@@ -1,0 +1,124 @@
+//! What every action works with: the parameters, the deadline, the server, the cluster, and what this node remembers.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use crate::error::{Error, Result};
+use crate::mysql::config::Config;
+use crate::mysql::node::{ClusterState, LocalServer, Store};
+use crate::mysql::state::{Answer, Epoch, Record, Seen, Server};
+use crate::ocf::env::Context;
+use crate::ocf::log;
+
+/// How often a condition of the server or the cluster is checked.
+const STEP: Duration = Duration::from_millis(20);
+
+pub(crate) struct Resource<'a> {
+    pub(crate) context: &'a Context,
+    pub(crate) config: &'a Config,
+    pub(crate) server: &'a dyn LocalServer,
+    pub(crate) cluster: &'a dyn ClusterState,
+    pub(crate) store: &'a dyn Store,
+}
+
+impl Resource<'_> {
+    /// Whether this is an instance of a promotable clone. Otherwise it is a server without a cluster.
+    pub(crate) fn is_clustered(&self) -> bool {
+        self.context.promotable
+    }
+
+    /// How long the server may take for an answer.
+    pub(crate) fn patience(&self) -> Duration {
+        self.config.hang_timeout.min(self.context.deadline.remaining())
+    }
+
+    pub(crate) fn look(&self) -> Result<Seen> {
+        self.server.look(self.patience())
+    }
+
+    /// The state of the server.
+    ///
+    /// # Errors
+    /// When it does not answer.
+    pub(crate) fn observe(&self) -> Result<Server> {
+        self.answer(self.look()?)
+    }
+
+    /// The same, after an audit: the record then has everything that speaks against this node.
+    pub(crate) fn observe_audited(&self) -> Result<Server> {
+        self.answer(self.server.audit(&|| self.look())?)
+    }
+
+    /// Looks at the server once, and audits it if possible. A failed audit must not fail a monitor.
+    pub(crate) fn look_and_try_audit(&self) -> Result<Seen> {
+        let seen = Cell::new(None);
+        let look = || self.look().inspect(|found| seen.set(Some(found.clone())));
+        if let Err(error) = self.server.audit(&look) {
+            log::warning(&format!("cannot audit the server's GTIDs: {error}"));
+        }
+        seen.take().map_or_else(|| self.look(), Ok)
+    }
+
+    /// Audits the binary log files without asking the server, which may be down or hang.
+    pub(crate) fn audit_files(&self) {
+        if let Err(error) = self.server.audit(&|| Ok(Seen::Absent)) {
+            log::warning(&format!("cannot audit the binary log: {error}"));
+        }
+    }
+
+    fn answer(&self, seen: Seen) -> Result<Server> {
+        match seen {
+            Seen::Running(_, Answer::Server(server)) => Ok(*server),
+            Seen::Running(_, Answer::Refused(how)) => Err(Error::State(format!("the server refuses the agent: {how}"))),
+            Seen::Running(_, Answer::Silent(how)) => Err(Error::State(format!("the server does not answer: {how}"))),
+            Seen::Absent => Err(Error::State(format!(
+                "no server runs on {}",
+                self.config.datadir.display()
+            ))),
+        }
+    }
+
+    /// The node that this server is configured to follow.
+    pub(crate) fn source_of(&self, server: &Server) -> Option<String> {
+        server.link.as_ref().map(|link| self.config.node_at(&link.source))
+    }
+
+    /// The cluster's epoch, or none if it is unreadable. Never use this to decide a promotion.
+    pub(crate) fn readable_epoch(&self) -> Result<Option<Epoch>> {
+        match self.cluster.epoch() {
+            Err(error) if error.is_unreadable() => Ok(None),
+            other => other,
+        }
+    }
+
+    /// The number under which the epoch lists this node as an acker.
+    pub(crate) fn listed_number(&self, epoch: Option<&Epoch>) -> Option<u64> {
+        epoch?.ackers.get(self.cluster.own_name()).copied()
+    }
+
+    /// Changes this node's record, if that makes a difference.
+    pub(crate) fn remember(&self, change: impl FnOnce(&mut Record)) -> Result<()> {
+        let old = self.store.record()?;
+        let mut new = old.clone();
+        change(&mut new);
+        if new == old {
+            Ok(())
+        } else {
+            self.store.store_record(&new)
+        }
+    }
+
+    /// Asks `look` until it finds something.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`] naming `waiting_for` after `limit` or at the action's deadline.
+    pub(crate) fn wait<T>(
+        &self,
+        waiting_for: &str,
+        limit: Duration,
+        look: impl FnMut() -> Result<Option<T>>,
+    ) -> Result<T> {
+        let deadline = self.context.deadline.within(limit);
+        deadline.poll_pausing(waiting_for, STEP, look, |pause| self.store.pause(pause))
+    }
+}

@@ -1,0 +1,15 @@
+//! Changes to a running cluster, one file per task. The command line and setup both use them.
+
+pub(crate) mod loss;
+pub(crate) mod rebuild;
+pub(crate) mod repair;
+mod repair_state;
+pub(crate) mod standby;
+pub(crate) mod switchover;
+pub(crate) mod tune;
+
+/// Something that may be refused, with the reason.
+pub(crate) enum Answer<T> {
+    Yes(T),
+    No(String),
+}

@@ -1,0 +1,315 @@
+//! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
+
+use std::time::{Duration, Instant};
+
+use super::Answer;
+use super::standby::{pause_now, resume};
+use crate::context::ClusterContext;
+use crate::error::{Error, Result, seconds};
+use crate::health::Health;
+use crate::mysql::admin::overview::{Cure, Member, Overview, Position};
+use crate::mysql::reseed::{self, OldData};
+use crate::output::{self, Bar, confirm};
+use crate::remote;
+
+/// How long the rest of a pause may keep Pacemaker busy.
+const IDLE: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Clone, clap::Args, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Options {
+    node: String,
+    /// The node that has the data; a replica if none is named
+    #[arg(long, value_name = "NODE")]
+    from: Option<String>,
+    /// DELETE the current data of the node instead of keeping it, including any that no other node has
+    #[arg(long)]
+    discard_old: bool,
+    /// Do not ask
+    #[arg(long, short)]
+    yes: bool,
+    /// By an agent with `on_divergence=rebuild`, for its own node
+    #[arg(long, hide = true)]
+    unasked: bool,
+    /// By `baton setup`, which has checked the disk space
+    #[arg(long, hide = true, alias = "judged")]
+    for_setup: bool,
+}
+
+impl Options {
+    /// The rebuild that is part of a confirmed `baton setup`.
+    pub(crate) fn for_setup(node: &str, from: &str, discard_old: bool) -> Options {
+        Options {
+            node: node.to_owned(),
+            from: Some(from.to_owned()),
+            discard_old,
+            yes: true,
+            unasked: false,
+            for_setup: true,
+        }
+    }
+
+    fn old_data(&self) -> OldData {
+        if self.discard_old {
+            OldData::Discard
+        } else if self.for_setup {
+            OldData::KeepForSetup
+        } else {
+            OldData::Keep
+        }
+    }
+}
+
+pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Health> {
+    match rebuild(context, options) {
+        // Nobody reads stderr then.
+        Err(error) if options.unasked => {
+            output::say(&error.to_string());
+            Ok(Health::Critical)
+        }
+        done => done,
+    }
+}
+
+/// What a rebuild would do.
+struct Plan {
+    from: String,
+    /// Up to where only this node has transactions.
+    own: Option<Position>,
+    /// Whether both servers could be asked for that.
+    is_known: bool,
+}
+
+impl Plan {
+    /// Whether the confirmation of `told` holds for this plan: it has the same source, and no warning that is new.
+    fn is_covered_by(&self, told: &Plan) -> bool {
+        let warnings = |plan: &Plan| (plan.own.is_some(), !plan.is_known);
+        let has_no_warning = self.own.is_none() && self.is_known;
+        self.from == told.from && (has_no_warning || warnings(self) == warnings(told))
+    }
+}
+
+fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
+    let node = options.node.as_str();
+    context.require(node)?;
+    if let Some(from) = &options.from {
+        context.require(from)?;
+    }
+    if node != context.own_name {
+        let mut arguments = vec!["rebuild", node, "--resource", &context.resource.id];
+        arguments.extend(options.from.iter().flat_map(|from| ["--from", from]));
+        arguments.extend(options.discard_old.then_some("--discard-old"));
+        arguments.extend(options.yes.then_some("--yes"));
+        arguments.extend(options.for_setup.then_some("--for-setup"));
+        return remote::interactive(node, &arguments);
+    }
+    if options.unasked {
+        // Pacemaker kills the whole process group of an action that takes too long.
+        nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
+    }
+    let told = match plan(context, options)? {
+        Answer::Yes(plan) => plan,
+        Answer::No(reason) => return refuse(&reason),
+    };
+    describe(node, &told, options.old_data());
+    context.name_others(&[node.to_owned()]);
+    if !confirm("Go on?", options.yes)? {
+        return Ok(Health::Degraded);
+    }
+    // It may have taken somebody long to answer.
+    context.refresh()?;
+    let plan = match plan(context, options)? {
+        Answer::Yes(plan) if plan.is_covered_by(&told) => plan,
+        Answer::Yes(_) => return refuse("The cluster has changed meanwhile: look at it again."),
+        Answer::No(reason) => return refuse(&format!("The cluster has changed meanwhile: {reason}")),
+    };
+    pause_now(context, node)?;
+    if let Err(error) = fetch(context, node, &plan.from, options.old_data()) {
+        let next = match reseed::is_whole(&context.resource, node) {
+            true => format!("{node} is paused, and its old data are as they were: baton resume {node}"),
+            false => format!("{node} stays paused and is not promoted. Repeat it: baton rebuild {node}"),
+        };
+        output::say_wrapped("", &format!("{error}. {next}"));
+        return Ok(Health::Critical);
+    }
+    // Somebody may have tried to start the server meanwhile.
+    context.refresh()?;
+    let health = resume(context, node)?;
+    list_kept(context, node)?;
+    Ok(health)
+}
+
+fn list_kept(context: &ClusterContext, node: &str) -> Result<()> {
+    let kept = reseed::kept(&context.resource, node)?;
+    if !kept.is_empty() {
+        output::say(&format!(
+            "Previous data is kept on {node}. Delete it when you no longer need it:"
+        ));
+    }
+    for directory in kept {
+        output::say(&format!("    {}", directory.display()));
+    }
+    Ok(())
+}
+
+/// Decides where the data come from, or why they cannot.
+fn plan(context: &ClusterContext, options: &Options) -> Result<Answer<Plan>> {
+    let node = options.node.as_str();
+    let no = |reason: &str| Ok(Answer::No(reason.to_owned()));
+    if context.primary().as_deref() == Some(node) {
+        return no(&format!("{node} is primary: `baton switchover` first."));
+    }
+    let overview = context.overview()?;
+    let from = match source(context, &overview, node, options.from.as_deref())? {
+        Answer::Yes(from) => from,
+        Answer::No(reason) => return no(&format!("{reason}.")),
+    };
+    if let Some(reason) = reseed::obstacle(&context.resource, node)? {
+        return no(&format!("{reason}."));
+    }
+    if options.old_data() == OldData::Keep && !reseed::has_room(&context.resource, node)? {
+        list_kept(context, node)?;
+        return no(&format!(
+            "{node} has too little disk space to keep its current data beside the copy. Free up space, or DELETE that data, \
+             including any that no other node has: baton rebuild {node} --discard-old."
+        ));
+    }
+    let old = reseed::has_old(&context.resource, node)?;
+    if options.unasked
+        && let Some(reason) = hindrance(context, &overview, node, old)
+    {
+        return no(&reason);
+    }
+    // Asked after this node: what that has received since is no difference.
+    let later = context.overview()?;
+    let primary = context.primary();
+    let primary = primary.and_then(|primary| later.member(&primary));
+    let both = overview.member(node).zip(primary);
+    let both = both.filter(|(member, primary)| member.silence().is_none() && primary.silence().is_none());
+    // What an interrupted rebuild has put aside, that server does not know.
+    let both = both.filter(|_| reseed::is_whole(&context.resource, node));
+    Ok(Answer::Yes(Plan {
+        from,
+        own: both.and_then(|(member, primary)| Overview::surplus(member, primary)),
+        is_known: both.is_some(),
+    }))
+}
+
+fn describe(node: &str, plan: &Plan, old: OldData) {
+    let say = |text: &str| output::say_wrapped("", text);
+    say(&format!(
+        "The data of {node} is replaced by a copy from {}, which stays online.",
+        plan.from
+    ));
+    say(match old {
+        OldData::Keep => "The current data is kept in .baton/old in the data directory.",
+        OldData::KeepForSetup => "The current data is kept in .baton/before-setup-* in the data directory.",
+        OldData::Discard => "The current data is DELETED first. Anything that only this node has is LOST.",
+    });
+    if let Some(position) = &plan.own {
+        say(&format!("Only {node} has the transactions up to {position}."));
+    } else if !plan.is_known && old == OldData::Discard {
+        say(&format!(
+            "{node} could not be compared with the primary: it may have errant transactions."
+        ));
+    }
+}
+
+fn refuse(reason: &str) -> Result<Health> {
+    output::say_wrapped("", &format!("{reason} Nothing was changed."));
+    Ok(Health::Degraded)
+}
+
+/// Why an administrator has to look before this node gets new data. `old`: data are kept there since the last time.
+fn hindrance(context: &ClusterContext, overview: &Overview, node: &str, old: bool) -> Option<String> {
+    let others = || overview.members.iter().filter(|member| member.node != node);
+    // One at a time: of several nodes that need it, the first one.
+    let needs_it = |member: &&Member| {
+        member
+            .condition
+            .as_ref()
+            .is_some_and(|condition| condition.cure == Some(Cure::Rebuild))
+    };
+    let first = others().filter(needs_it).find(|member| member.node.as_str() < node);
+    let paused = others().find(|member| context.is_paused(&member.node));
+    if let Some(other) = first.or(paused) {
+        return Some(format!("{} comes first.", other.node));
+    }
+    old.then(|| {
+        "Data from an earlier rebuild is still in .baton in the data directory: check it, then delete it.".to_owned()
+    })
+}
+
+fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldData) -> Result<()> {
+    let began = Instant::now();
+    let mut bar = Bar::new(&format!("{from} -> {node}"));
+    // A probe: the agent of that node looks for what is asked of it.
+    let call = || {
+        // In the middle of a notification there, Pacemaker forgets that action, and sleeps for a second.
+        context.await_idle(IDLE);
+        context.change(
+            "crm_resource",
+            &["--refresh", "--resource", &context.resource.id, "--node", from],
+        )
+    };
+    let mut tell = |progress: reseed::Progress| bar.show(progress.done, progress.total);
+    let copied = reseed::replace(&context.resource, node, from, old, &call, &mut tell);
+    bar.close();
+    copied?;
+    output::say(&format!(
+        "{node} has the data of {from} after {}.",
+        seconds(began.elapsed())
+    ));
+    Ok(())
+}
+
+/// A replica that works, or else the primary.
+fn source(context: &ClusterContext, overview: &Overview, node: &str, wanted: Option<&str>) -> Result<Answer<String>> {
+    let primary = context.primary();
+    let is_primary = |name: &str| primary.as_deref() == Some(name);
+    let mut able: Vec<&str> = Vec::new();
+    for member in &overview.members {
+        let works = member.is_faithful() || is_primary(&member.node);
+        if works
+            && member.node != node
+            && member.silence().is_none()
+            && wanted.is_none_or(|wanted| wanted == member.node)
+        {
+            able.push(&member.node);
+        }
+    }
+    able.sort_by_key(|name| is_primary(name));
+    let mut reason = match wanted {
+        Some(wanted) => format!("{wanted} has no data that could be copied to {node}: baton explain {wanted}"),
+        None => "No other node has data that could be copied: baton explain".to_owned(),
+    };
+    for name in able {
+        match reseed::obstacle_at(&context.resource, node, name)? {
+            None => return Ok(Answer::Yes(name.to_owned())),
+            Some(obstacle) => reason = obstacle,
+        }
+    }
+    Ok(Answer::No(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_confirmation_holds_until_there_is_a_new_warning_or_another_source() {
+        let plan = |from: &str, own: Option<&str>, is_known| Plan {
+            from: from.to_owned(),
+            own: own.map(|own| Position::parse(own).unwrap()),
+            is_known,
+        };
+        let clean = plan("n1", None, true);
+        let ahead = plan("n1", Some("0-1-953"), true);
+        let unknown = plan("n1", None, false);
+        for warned in [&ahead, &unknown] {
+            assert!(clean.is_covered_by(warned) && warned.is_covered_by(warned));
+            assert!(!warned.is_covered_by(&clean));
+        }
+        assert!(!ahead.is_covered_by(&unknown) && !unknown.is_covered_by(&ahead));
+        assert!(!plan("n3", None, true).is_covered_by(&clean));
+    }
+}

@@ -1,0 +1,244 @@
+//! `baton pause NODE`, `baton resume NODE`: for upgrades and reboots; `baton restart`: the same for one node after the other;
+//! `baton handover`: what a node does before it shuts down.
+
+use std::time::{Duration, Instant};
+
+use super::Answer;
+use super::switchover::{self, carry_out, plan};
+use crate::context::{self, ClusterContext};
+use crate::error::{Error, Result};
+use crate::health::Health;
+use crate::output::{self, confirm};
+use crate::sys::deadline::Deadline;
+
+/// How long a server may take to stop, and to start and follow again: as in the examples.
+const STOP: Duration = Duration::from_secs(120);
+const START: Duration = Duration::from_secs(300);
+/// Two monitors of a replica, and one of the primary after them.
+const SETTLE: Duration = Duration::from_secs(6);
+const STEP: Duration = Duration::from_millis(200);
+
+pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
+    context.require(node)?;
+    if context.is_paused(node) {
+        output::say(&format!("{node} is paused already."));
+        return Ok(Health::Fine);
+    }
+    let is_primary = context.primary().as_deref() == Some(node);
+    output::say(&format!(
+        "The server of {node} is stopped, until `baton resume {node}`."
+    ));
+    if is_primary {
+        output::say(&format!("{node} is primary: another node takes over first."));
+    }
+    let others = context
+        .nodes()
+        .into_iter()
+        .filter(|other| other != node && context.is_ready(other));
+    if let [other] = &others.collect::<Vec<_>>()[..] {
+        output::say(&format!(
+            "Until then {other} runs alone: if it fails as well, nobody can write."
+        ));
+    }
+    if context.votes.is_some_and(|votes| !votes.survive_another_loss()) {
+        let text = format!("Do not reboot {node}, or stop Pacemaker there: the rest would have no quorum, and stop.");
+        output::say_wrapped("", &text);
+    }
+    context.name_others(&[node.to_owned()]);
+    if !confirm("Go on?", yes)? {
+        return Ok(Health::Degraded);
+    }
+    stop(context, node)
+}
+
+/// Moves the primary away if it is here, and stops the server.
+pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
+    // It may have taken somebody long to answer.
+    context.refresh()?;
+    if context.primary().as_deref() == Some(node) {
+        match plan(context, None)? {
+            Answer::No(reason) => {
+                output::say_wrapped("", &reason);
+                return Ok(Health::Degraded);
+            }
+            Answer::Yes(plan) => match carry_out(context, &plan)? {
+                Health::Fine => {}
+                other => return Ok(other),
+            },
+        }
+    }
+    pause_now(context, node)?;
+    output::say(&format!("{node} is paused."));
+    Ok(Health::Fine)
+}
+
+/// Pauses a node, and waits until its server has stopped.
+pub(crate) fn pause_now(context: &mut ClusterContext, node: &str) -> Result<()> {
+    context.require_service(node)?;
+    context.set_paused(node, true)?;
+    Deadline::after(STOP).poll(&format!("the stop of {node}'s server"), STEP, || {
+        context.refresh()?;
+        let runs = context.cluster.is_err() || context.runs_on(&context.resource.id, node);
+        Ok((!runs).then_some(()))
+    })
+}
+
+pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health> {
+    context.require(node)?;
+    context.require_service(node)?;
+    if !context.is_paused(node) {
+        output::say(&format!("{node} is not paused."));
+    }
+    if context.start_failure(node).is_some() {
+        let id = &context.resource.id;
+        context.change("crm_resource", &["--cleanup", "--resource", id, "--node", node])?;
+    }
+    let is_off = context.status()?.node(node).is_none_or(|node| !node.online);
+    context.set_paused(node, false)?;
+    if is_off {
+        output::say(&format!("{node} is off: it starts its server when it is back."));
+        return Ok(Health::Degraded);
+    }
+    output::say(&format!("{node} starts its server, and follows the primary."));
+    let failure = Deadline::after(START).poll(&format!("the start of {node}'s server"), STEP, || {
+        context.refresh()?;
+        if let Some(reason) = context.start_failure(node) {
+            return Ok(Some(Some(reason.to_owned())));
+        }
+        let overview = context.overview()?;
+        let answers = overview.member(node).is_some_and(|member| member.silence().is_none());
+        Ok(answers.then_some(None))
+    })?;
+    if let Some(reason) = failure {
+        output::say_wrapped(&format!("{node}: "), &reason);
+        return Ok(Health::Critical);
+    }
+    let answered = Instant::now();
+    let works = Deadline::after(START).poll(&format!("{node} to acknowledge"), STEP, || {
+        context.refresh()?;
+        let overview = context.overview()?;
+        // What its first monitors find may pass.
+        let condition = overview.member(node).and_then(|member| member.condition.clone());
+        let condition = condition.filter(|_| answered.elapsed() > SETTLE);
+        let works = context.primary().as_deref() == Some(node) || overview.takes_part(node);
+        Ok(works.then_some(None).or(condition.map(Some)))
+    })?;
+    match works {
+        None => {
+            output::say(&format!("{node} works."));
+            Ok(Health::Fine)
+        }
+        Some(condition) => {
+            output::say_wrapped(&format!("{node}: "), &condition.reason);
+            Ok(Health::Degraded)
+        }
+    }
+}
+
+/// Restarts the servers: replicas first, then the primary, after a switchover.
+pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: bool) -> Result<Health> {
+    if let Some(node) = node {
+        context.require(node)?;
+    }
+    context.status()?;
+    let mut nodes = context.nodes();
+    nodes.retain(|other| node.is_none_or(|node| node == other));
+    let paused: Vec<String> = nodes.iter().filter(|node| context.is_paused(node)).cloned().collect();
+    for node in &paused {
+        output::say(&format!("{node} is paused, and stays so: baton resume {node}"));
+    }
+    nodes.retain(|node| context.is_ready(node));
+    if nodes.is_empty() {
+        return Err(Error::State(
+            "no server runs there that could be restarted: baton status".to_owned(),
+        ));
+    }
+    let primary = context.primary();
+    nodes.sort_by_key(|node| primary.as_ref() == Some(node));
+    output::say(&format!(
+        "Restarts the servers of {}, one after the other.",
+        nodes.join(", ")
+    ));
+    if primary.is_some_and(|primary| nodes.contains(&primary)) {
+        output::say("Before the last one, another node takes over: writes pause for about a second.");
+    }
+    context.name_others(&nodes);
+    if !confirm("Go on?", yes)? {
+        return Ok(Health::Degraded);
+    }
+    for node in nodes {
+        context.refresh()?;
+        if context.is_paused(&node) {
+            output::say(&format!("{node} was paused meanwhile, and stays so."));
+            continue;
+        }
+        let restarted = stop(context, &node).and_then(|health| match health {
+            Health::Fine => resume(context, &node),
+            other => Ok(other),
+        });
+        if let Err(error) = &restarted {
+            output::say_wrapped("", &error.to_string());
+        }
+        if !matches!(restarted, Ok(Health::Fine)) {
+            output::say(&format!("Stopped at {node}: the servers after it are as they were."));
+            if context.is_paused(&node) {
+                output::say(&format!("{node} is still paused: baton resume {node}"));
+            }
+            return Ok(Health::Critical);
+        }
+    }
+    Ok(match paused.is_empty() {
+        true => Health::Fine,
+        false => Health::Degraded,
+    })
+}
+
+/// Hands over what this node is primary of, because it shuts down. Never holds up the shutdown by a failure: Pacemaker will do the rest.
+pub(crate) fn handover(limit: Duration) -> Result<Health> {
+    for database in context::database_names(limit) {
+        let mut context = ClusterContext::find(Some(&database), limit)?;
+        if context.primary().as_ref() != Some(&context.own_name) {
+            continue;
+        }
+        match switchover::plan(&context, None) {
+            Ok(Answer::Yes(plan)) => drop(carry_out(&mut context, &plan)),
+            Ok(Answer::No(reason)) => output::say(&reason),
+            Err(error) => output::say(&error.to_string()),
+        }
+    }
+    Ok(Health::Fine)
+}
+
+impl ClusterContext {
+    /// Says what else stops with these nodes.
+    pub(crate) fn name_others(&self, nodes: &[String]) {
+        for (node, other) in nodes.iter().filter_map(|node| Some((node, self.other_primary(node)?))) {
+            output::say(&format!("{node} is primary of {other}, too: that stops there as well."));
+        }
+    }
+
+    /// # Errors
+    /// When Pacemaker starts, stops and moves nothing on this node.
+    pub(crate) fn require_service(&self, node: &str) -> Result<()> {
+        let status = self.status()?;
+        if status.maintenance || status.node(node).is_some_and(|node| node.maintenance) {
+            return Err(Error::State(format!(
+                "{node} is in maintenance mode, in which Pacemaker does nothing: `baton status` has the way out"
+            )));
+        }
+        Ok(())
+    }
+
+    /// # Errors
+    /// When the database does not run on a node of that name.
+    pub(crate) fn require(&self, node: &str) -> Result<()> {
+        let nodes = self.nodes();
+        match nodes.iter().any(|known| known == node) {
+            true => Ok(()),
+            false => Err(Error::State(format!(
+                "there is no node {node} with this database; there are: {}",
+                nodes.join(", ")
+            ))),
+        }
+    }
+}

@@ -1,0 +1,34 @@
+//! `baton tune`: gives this node's server the current replication defaults. `baton doctor --fix` runs it where it is needed.
+
+use crate::context::ClusterContext;
+use crate::error::Result;
+use crate::health::Health;
+use crate::mysql::admin::tuning::{FILE, Tuning};
+use crate::output;
+
+pub(crate) fn run(context: &ClusterContext) -> Result<Health> {
+    let tuning = Tuning::look(&context.resource, &context.own_name)?;
+    if tuning.missing.is_empty() && !tuning.has_old_sync {
+        output::say("The option files of this node need no change.");
+        return Ok(Health::Fine);
+    }
+    if !tuning.can_write() {
+        output::say(&format!(
+            "The server does not read {FILE}. Add this to its option file:"
+        ));
+        output::say(&format!("[mysqld]\n{}", tuning.missing.join("\n")));
+        return Ok(Health::Degraded);
+    }
+    tuning.write()?;
+    if tuning.has_old_sync {
+        output::say(&format!(
+            "{}: removed sync_relay_log = 1",
+            tuning.settings_file().display()
+        ));
+    }
+    for line in &tuning.missing {
+        output::say(&format!("{FILE}: added {line}"));
+    }
+    output::say(&format!("This takes effect with: baton restart {}", context.own_name));
+    Ok(Health::Fine)
+}

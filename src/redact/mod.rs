@@ -1,0 +1,60 @@
+//! Which options of a fence device may be displayed. Fence agents name their credentials freely, so every value is treated as a
+//! secret unless the option is known to be harmless.
+
+pub(crate) mod scrub;
+
+pub(crate) const REDACTED: &str = "***";
+
+const PUBLIC: &str = "action auth backend cipher delay hostlist identity_file ip ipaddr ipport lanplus login method plug port \
+                      power_wait privlvl quiet redfish_uri region retry_on snmp_version ssl ssl_insecure ssl_pin ssl_secure \
+                      systems_uri username verbose zone";
+/// Endings of options that name a file or a program.
+const PATHS: [&str; 8] = [
+    "_file", "_script", "_path", "_socket", "_conf", "cert", "ssl_key", "tlskey",
+];
+
+pub(crate) fn is_public(name: &str, value: &str) -> bool {
+    // A script may be a command line with the password as an argument.
+    let is_path = value.starts_with('/') && !value.contains(char::is_whitespace);
+    if is_path && PATHS.iter().any(|end| name.ends_with(end)) {
+        return true;
+    }
+    let has_login = value.contains(':') && value.contains('@');
+    let is_listed = PUBLIC.split(' ').any(|public| public == name);
+    !has_login && (is_listed || name.starts_with("pcmk_") || name.ends_with("_timeout"))
+}
+
+/// Hides the secrets of these `NAME=VALUE` words in a message. Without quotes, the options of `--fence` become separate arguments,
+/// which an error message would repeat.
+pub(crate) fn redact_arguments(message: &str, arguments: &[String]) -> String {
+    let mut message = message.to_owned();
+    for word in arguments.iter().flat_map(|argument| argument.split_whitespace()) {
+        if let Some((name, value)) = word.split_once('=')
+            && !is_public(name, value)
+        {
+            message = message.replace(word, &format!("{name}={REDACTED}"));
+        }
+    }
+    message
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_known_options_are_public() {
+        for (name, value, public) in [
+            ("ip", "192.0.2.11", true),
+            ("pcmk_host_map", "n1:a;n2:b", true),
+            ("password_script", "/etc/baton/bmc", true),
+            ("password_script", "/bin/echo s3cret", false),
+            ("password", "/s3cret", false),
+            ("ip", "admin:s3cret@192.0.2.11", false),
+            ("apikey", "s3cret", false),
+            ("never_heard_of", "s3cret", false),
+        ] {
+            assert_eq!(is_public(name, value), public, "{name}={value}");
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! Runs the same work for several items concurrently.
+
+/// Does the same with each of them at once. A panic in there ends the whole program.
+pub(crate) fn at_once<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
+    std::thread::scope(|scope| {
+        let work = &work;
+        let works: Vec<_> = items.iter().map(|item| scope.spawn(move || work(item))).collect();
+        works.into_iter().filter_map(|work| work.join().ok()).collect()
+    })
+}
