@@ -24,12 +24,13 @@ pub(crate) use generate::main as generate;
 #[command(
     name = "baton",
     version,
-    about = "Passes the write role of a replicated MySQL or MariaDB server between nodes under Pacemaker",
-    after_help = "Exit codes: 0 fine or done, 1 degraded or refused, 2 critical or failed half-way, 3 unknown or wrong arguments.",
+    about = "Automatic failover and high availability for MySQL and MariaDB under Pacemaker",
+    after_help = "Exit codes: 0 healthy or succeeded, 1 degraded or refused, 2 critical or failed partway, 3 unknown or \
+         invalid arguments.",
     disable_help_subcommand = true
 )]
 struct Arguments {
-    /// The database resource, if the cluster has several
+    /// Pacemaker resource ID of the database (needed only if the cluster has several)
     #[arg(long, global = true, value_name = "NAME")]
     resource: Option<String>,
     #[command(subcommand)]
@@ -38,110 +39,118 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Make a cluster of servers, of which one may have data
+    /// Create a cluster, from empty servers or around an existing database
     Setup(setup::Options),
-    /// Take part in a `baton setup` that cannot log in here; reads its token from stdin
+    /// Join a `baton setup` that cannot reach this node by SSH; reads the token from stdin
     Join {
-        /// Where it waits
+        /// The node on which `baton setup` is waiting
         node: String,
     },
-    /// Make one machine more a node of the cluster
+    /// Add a node to the cluster
     Add(setup::Addition),
-    /// Take a node out of the cluster
+    /// Remove a node from the cluster, or dissolve the cluster
     Remove {
+        /// The node to remove
         #[arg(required_unless_present = "all")]
         node: Option<String>,
-        /// End the cluster: the distribution's servers go on, with plain replication
+        /// Dissolve the cluster: the servers keep running as ordinary system services, with plain replication
         #[arg(long, conflicts_with = "node")]
         all: bool,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Whether the database is fine, and whether a failover now would lose anything
+    /// Show cluster health, and whether a failover now would lose data
     Status {
-        /// Print one JSON document
+        /// Print the result as JSON
         #[arg(long)]
         json: bool,
-        /// Look again every second, until Ctrl-C
+        /// Refresh every second until Ctrl-C
         #[arg(long, conflicts_with = "json")]
         watch: bool,
     },
-    /// Why a node is not promoted, does not follow or is quarantined, and what to do
+    /// Explain why a node is not promoted, not replicating or quarantined, and what to do
     Explain {
+        /// The node to explain [default: nodes with a problem, or all if there is no primary]
         node: Option<String>,
-        /// Print one JSON document
+        /// Print the result as JSON
         #[arg(long)]
         json: bool,
     },
-    /// The last failovers and switchovers: why, whether anything was lost, and how long each phase took
+    /// List recent failovers and switchovers, with their cause, data loss and timing
     History {
-        /// How many
+        /// Number of entries to show
         #[arg(default_value_t = 5)]
         count: usize,
-        /// Print one JSON document
+        /// Print the result as JSON
         #[arg(long)]
         json: bool,
     },
-    /// What would go wrong in a bad night, each with its cure
+    /// Check failover readiness and suggest fixes
     Doctor(doctor::Options),
-    /// One archive for a person who helps: logs, configuration and state of all nodes, without secrets
+    /// Collect logs, configuration and state of all nodes in a support archive, with secrets redacted
     Report(report::Options),
-    /// Make another node the primary
+    /// Move the primary role to another node (planned switchover)
     Switchover {
-        /// The new primary; the best one if none is named
+        /// The node to promote [default: the best candidate]
         node: Option<String>,
-        /// Only say what would happen
+        /// Show what would happen without changing anything
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Stop the server of a node, for an upgrade or a reboot; another node takes over first
-    Pause {
+    /// Stop the database on a node for maintenance, after a switchover if it is the primary
+    #[command(visible_alias = "pause")]
+    Standby {
+        /// The node to put in standby
         node: String,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Start the server of a paused node, and wait until it works
-    Resume {
+    /// Take a node out of standby, and wait until its database is back in service
+    #[command(visible_alias = "resume")]
+    Unstandby {
+        /// The node to take out of standby
         node: String,
-        /// It never asks: for scripts that pass this to every command
+        /// Accepted for scripts that pass it to every command; this command never prompts
         #[arg(long, short)]
         yes: bool,
     },
-    /// Restart the servers one after the other, for changed settings
+    /// Restart the database servers one at a time (rolling restart), to apply changed settings
     Restart {
-        /// Only this one
+        /// Restart only the server on this node [default: all nodes]
         node: Option<String>,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Write the current replication defaults for this node's server; your own settings stay
+    /// Write the recommended replication settings for this node's server; your own settings are kept
     Tune,
-    /// Replace the data of a node by a copy of another one's, while that goes on
+    /// Replace a node's data with a copy from another node, which stays online
     Rebuild(rebuild::Options),
-    /// Fix a duplicate key, errant transactions that changed no row, or unreadable state
+    /// Fix a duplicate-key error, errant transactions that changed no rows, or unreadable state
     Repair {
+        /// The node to repair
         node: String,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Promote a node although nothing proves that it has everything, because another one is lost for good
+    /// Allow a promotion that may lose committed transactions, when a node is permanently lost
     AcceptLoss {
-        /// The lost node, in place of typing its name when asked
+        /// Name the lost node instead of typing it at the prompt
         #[arg(long, value_name = "NODE")]
         lost: Option<String>,
     },
-    /// Vouch for a lost node being off, where no device can switch it off
+    /// Confirm that an unreachable node is powered off, when no device can fence it (manual fencing)
     ConfirmOff {
+        /// The node that you have verified to be powered off
         node: String,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Hand the primary over, as this node shuts down
+    /// Move the primary role away while this node shuts down
     #[command(hide = true)]
     Handover,
-    /// What `setup` has each node do
+    /// Run a task of `baton setup` on this node
     #[command(hide = true)]
     CarryOut,
 }
@@ -175,13 +184,13 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
 fn run(arguments: &Arguments) -> Result<Health> {
     if !nix::unistd::geteuid().is_root() {
         return Err(Error::State(
-            "only root may read the cluster's passwords: sudo baton ...".to_owned(),
+            "this command must run as root, because it reads the cluster's passwords: sudo baton ...".to_owned(),
         ));
     }
     // Typed in the data directory, the agent would take our `mariadbd --version` for a server that starts there. A report is written
     // where it was asked for.
     if !matches!(arguments.command, Command::Report(_)) {
-        nix::unistd::chdir("/").map_err(|errno| Error::os("leaving the working directory", errno))?;
+        nix::unistd::chdir("/").map_err(|errno| Error::os("changing to the root directory", errno))?;
     }
     let limit = match arguments.command {
         Command::Status { .. } | Command::Explain { .. } | Command::History { .. } => LOOK,
@@ -203,8 +212,8 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Switchover { node, dry_run, consent } => {
             switchover::run(&mut context()?, node.as_deref(), *dry_run, consent.yes)
         }
-        Command::Pause { node, consent } => standby::pause(&mut context()?, node, consent.yes),
-        Command::Resume { node, .. } => standby::resume(&mut context()?, node),
+        Command::Standby { node, consent } => standby::pause(&mut context()?, node, consent.yes),
+        Command::Unstandby { node, .. } => standby::resume(&mut context()?, node),
         Command::Restart { node, consent } => standby::restart(&mut context()?, node.as_deref(), consent.yes),
         Command::Tune => tune::run(&context()?),
         Command::Repair { node, consent } => repair::run(&context()?, node, consent.yes),
