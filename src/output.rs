@@ -188,7 +188,9 @@ pub(crate) fn agrees(question: &str) -> Result<bool> {
 pub(crate) fn ask(question: &str, option: &str) -> Result<String> {
     let stdin = std::io::stdin();
     if !stdin.is_terminal() {
-        return Err(Error::State(format!("nobody is there to answer: add {option}")));
+        return Err(Error::State(format!(
+            "cannot prompt because stdin is not a terminal: add {option}"
+        )));
     }
     let mut stdout = std::io::stdout();
     let _ = write!(stdout, "{question}");

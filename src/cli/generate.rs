@@ -27,7 +27,7 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
     match write_completions(share).and_then(|()| write_manual(&share.join(MANUAL))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("baton generate: cannot write below {}: {error}", share.display());
+            eprintln!("baton generate: cannot write to {}: {error}", share.display());
             ExitCode::FAILURE
         }
     }

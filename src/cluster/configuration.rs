@@ -84,8 +84,8 @@ impl Configuration {
     /// When it never had one.
     pub(crate) fn on_disk() -> Result<Configuration> {
         let bytes = files::read(Path::new(ON_DISK))?;
-        let bytes =
-            bytes.ok_or_else(|| Error::State(format!("this node belongs to no cluster (there is no {ON_DISK})")))?;
+        let bytes = bytes
+            .ok_or_else(|| Error::State(format!("this node is not part of a cluster ({ON_DISK} does not exist)")))?;
         Configuration::parse(&String::from_utf8_lossy(&bytes), ON_DISK)
     }
 

@@ -38,7 +38,7 @@ impl Element {
         }
         let root = open.pop().filter(|_| open.is_empty());
         root.and_then(|mut document| document.children.pop())
-            .ok_or_else(|| "the document ends too early".to_owned())
+            .ok_or_else(|| "the XML document is truncated".to_owned())
     }
 
     fn read(element: &BytesStart<'_>) -> Result<Element, String> {

@@ -288,7 +288,7 @@ fn classify(error: mysql::Error, shown: &str, address: &Address) -> Error {
         mysql::Error::DriverError(DriverError::UnknownAuthPlugin(plugin)) => Error::Sql {
             statement: shown.to_owned(),
             code: 0,
-            message: format!("the account asks for authentication by {plugin}, which this client does not know"),
+            message: format!("the account requires authentication plugin {plugin}, which baton does not support"),
         },
         error if is_timeout(&error) => silent(address, shown),
         // Its own form is one for developers.

@@ -73,7 +73,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     }
     let host = Host::open(context, &config, patience(action, &config))?;
     if let Err(error) = host.prepare_record() {
-        log::warning(&format!("cannot update this node's record yet: {error}"));
+        log::warning(&format!("cannot update this node's state record yet: {error}"));
     }
     let resource = host.resource();
     match action {
@@ -88,19 +88,21 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
                 && context.promotable
                 && let Err(error) = reseed::give::answer(context)
             {
-                log::debug(&format!("whether another node asks for a copy is not known: {error}"));
+                log::debug(&format!(
+                    "cannot check whether another node has requested a copy: {error}"
+                ));
             }
             let outcome = actions::unreadable::monitor(&host);
             if let Err(error) = host.note_promotion() {
-                log::debug(&format!("the last promotion is not in the history yet: {error}"));
+                log::debug(&format!("cannot add the last promotion to the history yet: {error}"));
             }
             if !context.probe
                 && let Err(error) = host.show_health()
             {
-                log::debug(&format!("crm_mon does not show this node's health: {error}"));
+                log::debug(&format!("cannot publish this node's health for crm_mon: {error}"));
             }
             if let Err(error) = host.rebuild_unasked() {
-                log::warning(&format!("this node does not get new data by itself: {error}"));
+                log::warning(&format!("cannot start the automatic rebuild of this node: {error}"));
             }
             outcome
         }
@@ -136,7 +138,8 @@ fn foreign(action: Action, context: &Context) -> Result<Option<Outcome>> {
         return Ok(None);
     }
     let shown = datadir.display();
-    let reason = format!("datadir {shown}: resource {owner} runs a server on it; every resource needs one of its own");
+    let reason =
+        format!("datadir {shown} is already in use by resource {owner}: each resource needs its own data directory");
     Ok(match action {
         Action::Start | Action::Promote => return Err(Error::State(reason)),
         Action::Monitor => Some(Outcome::because(OcfCode::NotRunning, reason)),

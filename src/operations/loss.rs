@@ -21,20 +21,8 @@ const STEP: Duration = Duration::from_millis(200);
 
 /// `lost`: the node that is lost for good, for scripts; else it is asked for.
 pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result<Health> {
-    if let Some(node) = unclean(context)? {
-        output::say_wrapped(
-            "",
-            &format!("Nobody is promoted before {node} is proven to be off: waiting for that..."),
-        );
-        let fenced = Deadline::after(FENCING).poll("its fencing", STEP, || {
-            context.refresh()?;
-            Ok(unclean(context)?.is_none().then_some(()))
-        });
-        if fenced.is_err() {
-            let text = format!("Nothing was changed. If you have looked and {node} is off: baton confirm-off {node}");
-            output::say_wrapped("", &text);
-            return Ok(Health::Degraded);
-        }
+    if !await_fencing(context)? {
+        return Ok(Health::Degraded);
     }
     let overview = context.overview()?;
     let primary = summarize(context, &overview).primary;
@@ -48,27 +36,18 @@ pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result
     let Some((_, reason)) = waiting.first() else {
         output::say_wrapped(
             "",
-            "No node waits for that. `baton explain` says what hinders a promotion. Nothing was changed.",
+            "No promotion is blocked by possible data loss. Run `baton explain` to see what prevents a promotion. \
+             Nothing was changed.",
         );
         return Ok(Health::Degraded);
     };
     let nodes: Vec<&str> = waiting.iter().map(|(node, _)| *node).collect();
     let text = format!("{} would be promoted, but: {reason}.", nodes.join(" or "));
     output::say_wrapped("", &text);
-    let epoch = overview.epoch.as_ref();
-    let number = epoch.map_or(0, |epoch| epoch.number);
-    // A cluster that was set up anew over old data does not know who was primary.
-    let is_lost = |node: &String| {
-        let answers = overview.member(node).is_some_and(|member| member.silence().is_none());
-        !answers || !context.is_ready(node)
-    };
-    let primary = epoch.map(|epoch| epoch.node.clone());
-    // The last primary may run, with the data of a backup.
-    let lost_node = || context.nodes().into_iter().find(is_lost);
-    let Some(former) = primary.clone().filter(is_lost).or_else(lost_node).or(primary) else {
+    let Some(former) = find_lost_node(context, &overview) else {
         output::say_wrapped(
             "",
-            "No node is lost: `baton explain` says what hinders a promotion. Nothing was changed.",
+            "No node is lost. Run `baton explain` to see what prevents a promotion. Nothing was changed.",
         );
         return Ok(Health::Degraded);
     };
@@ -76,14 +55,52 @@ pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result
     let answer = match lost {
         Some(lost) => lost.to_owned(),
         None => ask(
-            &format!("To accept that, type the name of the lost node ({former}): "),
+            &format!("To accept the loss, type the name of the lost node ({former}): "),
             "--lost NODE",
         )?,
     };
     if answer != former {
-        output::say(&format!("That is not {former}. Nothing was changed."));
+        output::say(&format!("The name does not match {former}. Nothing was changed."));
         return Ok(Health::Degraded);
     }
+    let number = overview.epoch.as_ref().map_or(0, |epoch| epoch.number);
+    allow_promotion(context, number, &former)
+}
+
+/// Waits for the fencing of an unclean node, if there is one. Returns whether a promotion is possible now.
+fn await_fencing(context: &mut ClusterContext) -> Result<bool> {
+    let Some(node) = unclean(context)? else { return Ok(true) };
+    output::say_wrapped(
+        "",
+        &format!("No node can be promoted until {node} is fenced. Waiting for that..."),
+    );
+    let fenced = Deadline::after(FENCING).poll("fencing", STEP, || {
+        context.refresh()?;
+        Ok(unclean(context)?.is_none().then_some(()))
+    });
+    if fenced.is_err() {
+        let text =
+            format!("Nothing was changed. If you have verified that {node} is powered off: baton confirm-off {node}");
+        output::say_wrapped("", &text);
+    }
+    Ok(fenced.is_ok())
+}
+
+/// The node whose name the operator has to type.
+fn find_lost_node(context: &ClusterContext, overview: &Overview) -> Option<String> {
+    // A cluster that was set up anew over old data does not know who was primary.
+    let is_lost = |node: &String| {
+        let answers = overview.member(node).is_some_and(|member| member.silence().is_none());
+        !answers || !context.is_ready(node)
+    };
+    let primary = overview.epoch.as_ref().map(|epoch| epoch.node.clone());
+    // The last primary may run, with the data of a backup.
+    let lost_node = || context.nodes().into_iter().find(is_lost);
+    primary.clone().filter(is_lost).or_else(lost_node).or(primary)
+}
+
+/// Accepts the loss for the epoch with this number, and waits for a writable primary.
+fn allow_promotion(context: &mut ClusterContext, number: u64, former: &str) -> Result<Health> {
     let (option, number) = (accept_loss_option(context), number.to_string());
     let set = ["--type", "crm_config", "--set-name", "baton", "--name", &option];
     context.change("crm_attribute", &[&set[..], &["--update", &number]].concat())?;
@@ -99,9 +116,14 @@ pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result
     match promoted {
         Ok(primary) => output::say(&format!("{primary} is primary.")),
         Err(error) => {
-            output::say_wrapped("", &format!("The loss is accepted, but {error}: baton explain"));
+            output::say_wrapped(
+                "",
+                &format!("The loss is accepted, but {error}. For the reason, run: baton explain"),
+            );
             let revocation = revocation(&option);
-            output::say(&format!("If {former} comes back, take that back:\n    {revocation}"));
+            output::say(&format!(
+                "If {former} comes back, revoke the acceptance:\n    {revocation}"
+            ));
             return Ok(Health::Critical);
         }
     }
@@ -112,11 +134,17 @@ pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result
 fn describe_loss(overview: &Overview, candidates: &[&str], lost: &str) {
     let Some(epoch) = &overview.epoch else { return };
     let (primary, since, baseline) = (&epoch.node, clock::local(&epoch.opened_at), &epoch.baseline);
-    let has = |node: &&str| Some(format!("{node} has all up to {}", overview.member(node)?.position()?));
+    let has = |node: &&str| {
+        Some(format!(
+            "{node} has everything up to {}",
+            overview.member(node)?.position()?
+        ))
+    };
     let known: Vec<String> = candidates.iter().filter_map(has).collect();
     let text = format!(
-        "What may be lost for good: the last transactions that {primary} confirmed to clients, between {since} and its end. \
-         {primary} had at least {baseline}; {}. If {lost} comes back later with more, it is quarantined and keeps that.",
+        "These may be permanently lost: the last transactions that {primary} committed between {since} and its \
+         failure. {primary} had at least {baseline}; {}. If {lost} comes back with additional transactions, it is \
+         quarantined and keeps them.",
         known.join("; ")
     );
     output::say_wrapped("", &text);
@@ -139,11 +167,11 @@ pub(crate) fn confirm_off(context: &mut ClusterContext, node: &str, yes: bool) -
         return not_awaited(node);
     }
     let text = format!(
-        "If {node} still runs, there will be two primaries, and their data diverge. Look at the machine itself: it must have no \
-         power, or must have been restarted since."
+        "If {node} is still running, there will be two primaries and their data will diverge (split-brain). Check the \
+         machine itself: it must be powered off, or have rebooted since it was lost."
     );
     output::say_wrapped("", &text);
-    if !confirm(&format!("Is {node} off?"), yes)? {
+    if !confirm(&format!("Is {node} powered off?"), yes)? {
         return Ok(Health::Degraded);
     }
     // It may have taken somebody long to look: a node that has come back must not be declared off.
@@ -161,7 +189,7 @@ pub(crate) fn confirm_off(context: &mut ClusterContext, node: &str, yes: bool) -
         })?;
     }
     context.change("stonith_admin", &["--confirm", node])?;
-    output::say(&format!("{node} counts as off: the cluster goes on."));
+    output::say(&format!("{node} is marked as fenced: the cluster can now recover."));
     Ok(Health::Fine)
 }
 
@@ -184,12 +212,12 @@ fn wait_for(context: &ClusterContext, node: &str) -> Result<Wait> {
     };
     let is_pair = context.votes.is_some_and(|votes| votes.expected == 2);
     match (status.quorum, known.online, known.unclean) {
-        (true, true, true) => Err(Error::State(format!("{node} still runs: switch it off first"))),
+        (true, true, true) => Err(Error::State(format!("{node} is still running: power it off first"))),
         (true, _, true) => Ok(Wait::ForNode),
         (true, _, false) => Ok(Wait::Over),
         (false, false, _) if is_pair => Ok(Wait::ForBoth),
         (false, _, _) => {
-            let text = "this part of the cluster has no quorum, and nothing goes on before it has: start more nodes";
+            let text = "this partition has no quorum, and cannot run resources without it: start more nodes";
             Err(Error::State(text.to_owned()))
         }
     }
@@ -197,7 +225,7 @@ fn wait_for(context: &ClusterContext, node: &str) -> Result<Wait> {
 
 fn not_awaited(node: &str) -> Result<Health> {
     output::say(&format!(
-        "The cluster does not wait for {node} to be off. Nothing was changed."
+        "The cluster is not waiting for {node} to be fenced. Nothing was changed."
     ));
     Ok(Health::Degraded)
 }

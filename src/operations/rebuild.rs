@@ -17,14 +17,15 @@ const IDLE: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, clap::Args, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Options {
+    /// The node whose data is replaced
     node: String,
-    /// The node that has the data; a replica if none is named
+    /// The donor to copy from [default: a replica if possible]
     #[arg(long, value_name = "NODE")]
     from: Option<String>,
     /// DELETE the current data of the node instead of keeping it, including any that no other node has
     #[arg(long)]
     discard_old: bool,
-    /// Do not ask
+    /// Do not ask for confirmation
     #[arg(long, short)]
     yes: bool,
     /// By an agent with `on_divergence=rebuild`, for its own node
@@ -112,21 +113,23 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     };
     describe(node, &told, options.old_data());
     context.name_others(&[node.to_owned()]);
-    if !confirm("Go on?", options.yes)? {
+    if !confirm("Continue?", options.yes)? {
         return Ok(Health::Degraded);
     }
     // It may have taken somebody long to answer.
     context.refresh()?;
     let plan = match plan(context, options)? {
         Answer::Yes(plan) if plan.is_covered_by(&told) => plan,
-        Answer::Yes(_) => return refuse("The cluster has changed meanwhile: look at it again."),
-        Answer::No(reason) => return refuse(&format!("The cluster has changed meanwhile: {reason}")),
+        Answer::Yes(_) => {
+            return refuse("The cluster state has changed in the meantime: check it and rerun the command.");
+        }
+        Answer::No(reason) => return refuse(&format!("The cluster state has changed in the meantime: {reason}")),
     };
     pause_now(context, node)?;
     if let Err(error) = fetch(context, node, &plan.from, options.old_data()) {
         let next = match reseed::is_whole(&context.resource, node) {
-            true => format!("{node} is paused, and its old data are as they were: baton resume {node}"),
-            false => format!("{node} stays paused and is not promoted. Repeat it: baton rebuild {node}"),
+            true => format!("{node} is in standby, and its previous data is unchanged: baton unstandby {node}"),
+            false => format!("{node} stays in standby and will not be promoted. To retry: baton rebuild {node}"),
         };
         output::say_wrapped("", &format!("{error}. {next}"));
         return Ok(Health::Critical);
@@ -156,7 +159,7 @@ fn plan(context: &ClusterContext, options: &Options) -> Result<Answer<Plan>> {
     let node = options.node.as_str();
     let no = |reason: &str| Ok(Answer::No(reason.to_owned()));
     if context.primary().as_deref() == Some(node) {
-        return no(&format!("{node} is primary: `baton switchover` first."));
+        return no(&format!("{node} is primary: run `baton switchover` first."));
     }
     let overview = context.overview()?;
     let from = match source(context, &overview, node, options.from.as_deref())? {
@@ -197,7 +200,7 @@ fn plan(context: &ClusterContext, options: &Options) -> Result<Answer<Plan>> {
 fn describe(node: &str, plan: &Plan, old: OldData) {
     let say = |text: &str| output::say_wrapped("", text);
     say(&format!(
-        "The data of {node} is replaced by a copy from {}, which stays online.",
+        "The data on {node} will be replaced with a copy from {}, which stays online.",
         plan.from
     ));
     say(match old {
@@ -232,7 +235,10 @@ fn hindrance(context: &ClusterContext, overview: &Overview, node: &str, old: boo
     let first = others().filter(needs_it).find(|member| member.node.as_str() < node);
     let paused = others().find(|member| context.is_paused(&member.node));
     if let Some(other) = first.or(paused) {
-        return Some(format!("{} comes first.", other.node));
+        return Some(format!(
+            "Waiting for {}, which is in standby or must be rebuilt first.",
+            other.node
+        ));
     }
     old.then(|| {
         "Data from an earlier rebuild is still in .baton in the data directory: check it, then delete it.".to_owned()
@@ -255,10 +261,7 @@ fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldData) -> Resu
     let copied = reseed::replace(&context.resource, node, from, old, &call, &mut tell);
     bar.close();
     copied?;
-    output::say(&format!(
-        "{node} has the data of {from} after {}.",
-        seconds(began.elapsed())
-    ));
+    output::say(&format!("Rebuilt {node} from {from} in {}.", seconds(began.elapsed())));
     Ok(())
 }
 
@@ -279,8 +282,8 @@ fn source(context: &ClusterContext, overview: &Overview, node: &str, wanted: Opt
     }
     able.sort_by_key(|name| is_primary(name));
     let mut reason = match wanted {
-        Some(wanted) => format!("{wanted} has no data that could be copied to {node}: baton explain {wanted}"),
-        None => "No other node has data that could be copied: baton explain".to_owned(),
+        Some(wanted) => format!("{wanted} cannot be the donor for {node}: baton explain {wanted}"),
+        None => "No other node can be the donor: baton explain".to_owned(),
     };
     for name in able {
         match reseed::obstacle_at(&context.resource, node, name)? {

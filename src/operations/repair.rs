@@ -30,7 +30,7 @@ pub(crate) fn run(context: &ClusterContext, node: &str, yes: bool) -> Result<Hea
     let mut replaced = Vec::new();
     match mend(&replica, context, yes, &mut replaced) {
         Err(error) if !replaced.is_empty() => {
-            output::say_wrapped("", &format!("{error}. To go on:"));
+            output::say_wrapped("", &format!("{error}. To continue:"));
             output::say(&format!("    baton repair {node}"));
             Ok(Health::Critical)
         }
@@ -40,7 +40,7 @@ pub(crate) fn run(context: &ClusterContext, node: &str, yes: bool) -> Result<Hea
 
 fn remove_errant(replica: &Replica, node: &str, errant: &Errant, yes: bool) -> Result<Health> {
     output::say(&format!(
-        "{node} has errant transactions that changed no row ({}):",
+        "{node} has errant transactions that changed no rows ({}):",
         errant.count()
     ));
     for statement in errant.statements.iter().take(MOST) {
@@ -112,7 +112,7 @@ fn mend(
             Err(refusal) => return refuse(replica, context, &refusal, replaced.len()),
         };
         if replaced.len() == MOST {
-            let why = format!("{conflict} is in the way, too, after {MOST} others");
+            let why = format!("{conflict} also conflicts, after {MOST} rows were already replaced");
             return refuse(replica, context, &Refusal::Rebuild(why), MOST);
         }
         // After an interruption it is gone already.
@@ -126,10 +126,7 @@ fn mend(
         let Some(place) = replica.remove(&conflict)? else {
             return Ok(changed_meanwhile(node));
         };
-        output::say_wrapped(
-            "",
-            &format!("Replaced {conflict}. {node} executes what came meanwhile."),
-        );
+        output::say_wrapped("", &format!("Replaced {conflict}. {node} is catching up."));
         replaced.push((conflict, place));
         replica.await_applier()?;
         // With its backlog applied, the node may be promoted at any moment.
@@ -144,20 +141,22 @@ fn compare(replica: &Replica, context: &ClusterContext, replaced: &[(Conflict, P
     let node = &context.own_name;
     for (conflict, place) in replaced {
         if !replica.is_equal(conflict, place)? {
-            let why = format!("{conflict} is not what the primary wrote");
+            let why = format!("{conflict} differs from what the primary wrote");
             return refuse(replica, context, &Refusal::Rebuild(why), replaced.len());
         }
     }
     let text = match replaced.len() {
-        0 => format!("{node} replicates: there is nothing to repair."),
-        rows => format!("{node} replicates. Compared with what the primary wrote: equal, {rows} of {rows}."),
+        0 => format!("{node} is replicating: there is nothing to repair."),
+        rows => format!("{node} is replicating. {rows} of {rows} replaced rows match what the primary wrote."),
     };
     output::say_painted(Colour::Green, &text);
     Ok(Health::Fine)
 }
 
 fn show(node: &str, conflict: &Conflict) {
-    let first = format!("{node} stopped at {conflict}: the primary inserted it, and {node} had one already.");
+    let first = format!(
+        "{node} stopped at {conflict}: the primary inserted it, but it already existed on {node} (duplicate key)."
+    );
     output::say_wrapped("", &first);
     let mut rows = vec![["", node, "primary", ""].map(str::to_owned).to_vec()];
     rows.extend(conflict.columns.iter().map(|column| {
@@ -170,8 +169,8 @@ fn show(node: &str, conflict: &Conflict) {
 
 fn agrees(replica: &Replica, node: &str) -> Result<bool> {
     let what = format!(
-        "{node} gets the primary's row in place of its own, and so for every other that is in the way, up to {MOST}. {} keeps what \
-         they were.",
+        "The row on {node} will be replaced with the primary's, as will any further conflicting rows, up to {MOST}. \
+         The previous values are saved in {}.",
         replica.archive().display()
     );
     output::say_wrapped("", &what);
@@ -184,9 +183,11 @@ fn refuse(replica: &Replica, context: &ClusterContext, refusal: &Refusal, replac
     output::say_wrapped(&format!("{node}: "), why);
     warn_of_memory_tables(replica, why)?;
     if context.cluster.is_ok() && context.primary().is_none() {
-        output::say("There is no primary. Start the last one, or if it is lost for good:\n    baton accept-loss");
+        output::say(
+            "There is no primary. Start the last one or, if it is permanently lost, run:\n    baton accept-loss",
+        );
     } else if let Refusal::Rebuild(_) = refusal {
-        output::say(&format!("It needs a new copy of the data:\n    baton rebuild {node}"));
+        output::say(&format!("The node must be rebuilt:\n    baton rebuild {node}"));
     }
     if replaced == 0 {
         output::say("Nothing was changed.");

@@ -30,7 +30,7 @@ pub(crate) fn run(context: &ClusterContext, yes: bool) -> Result<Option<Health>>
 fn effect(fix: &Fix) -> &'static str {
     match fix {
         Fix::Record => {
-            "The node gets a new record. If it was quarantined, skipped transactions, or crashed with \
+            "The node gets a new state record. If it was quarantined, skipped transactions, or crashed with \
              innodb_flush_log_at_trx_commit other than 1, run `baton rebuild` for it first."
         }
         Fix::History => "The history restarts with the latest promotion.",
@@ -39,6 +39,6 @@ fn effect(fix: &Fix) -> &'static str {
             "Without it, no node can prove that it has every committed transaction. After this repair, start all nodes that \
              you can and run `baton accept-loss`: the new primary first fetches what the others have."
         }
-        Fix::Attribute(_) => "The next monitor publishes it again.",
+        Fix::Attribute(_) => "The next monitor operation publishes it again.",
     }
 }

@@ -1,5 +1,5 @@
-//! `baton pause NODE`, `baton resume NODE`: for upgrades and reboots; `baton restart`: the same for one node after the other;
-//! `baton handover`: what a node does before it shuts down.
+//! `baton standby NODE`, `baton unstandby NODE`: for upgrades and reboots; `baton restart`: the same for one node after
+//! the other; `baton handover`: what a node does before it shuts down.
 
 use std::time::{Duration, Instant};
 
@@ -21,15 +21,15 @@ const STEP: Duration = Duration::from_millis(200);
 pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
     context.require(node)?;
     if context.is_paused(node) {
-        output::say(&format!("{node} is paused already."));
+        output::say(&format!("{node} is already in standby."));
         return Ok(Health::Fine);
     }
     let is_primary = context.primary().as_deref() == Some(node);
     output::say(&format!(
-        "The server of {node} is stopped, until `baton resume {node}`."
+        "The server on {node} will be stopped until you run `baton unstandby {node}`."
     ));
     if is_primary {
-        output::say(&format!("{node} is primary: another node takes over first."));
+        output::say(&format!("{node} is primary: a switchover to another node comes first."));
     }
     let others = context
         .nodes()
@@ -37,15 +37,16 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
         .filter(|other| other != node && context.is_ready(other));
     if let [other] = &others.collect::<Vec<_>>()[..] {
         output::say(&format!(
-            "Until then {other} runs alone: if it fails as well, nobody can write."
+            "Until then {other} has no replica: if it also fails, the database is unavailable."
         ));
     }
     if context.votes.is_some_and(|votes| !votes.survive_another_loss()) {
-        let text = format!("Do not reboot {node}, or stop Pacemaker there: the rest would have no quorum, and stop.");
+        let text =
+            format!("Do not reboot {node} or stop Pacemaker on it: the remaining nodes would lose quorum and stop.");
         output::say_wrapped("", &text);
     }
     context.name_others(&[node.to_owned()]);
-    if !confirm("Go on?", yes)? {
+    if !confirm("Continue?", yes)? {
         return Ok(Health::Degraded);
     }
     stop(context, node)
@@ -68,7 +69,7 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
         }
     }
     pause_now(context, node)?;
-    output::say(&format!("{node} is paused."));
+    output::say(&format!("{node} is in standby."));
     Ok(Health::Fine)
 }
 
@@ -76,7 +77,7 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
 pub(crate) fn pause_now(context: &mut ClusterContext, node: &str) -> Result<()> {
     context.require_service(node)?;
     context.set_paused(node, true)?;
-    Deadline::after(STOP).poll(&format!("the stop of {node}'s server"), STEP, || {
+    Deadline::after(STOP).poll(&format!("shutdown of the server on {node}"), STEP, || {
         context.refresh()?;
         let runs = context.cluster.is_err() || context.runs_on(&context.resource.id, node);
         Ok((!runs).then_some(()))
@@ -87,7 +88,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
     context.require(node)?;
     context.require_service(node)?;
     if !context.is_paused(node) {
-        output::say(&format!("{node} is not paused."));
+        output::say(&format!("{node} is not in standby."));
     }
     if context.start_failure(node).is_some() {
         let id = &context.resource.id;
@@ -96,11 +97,13 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
     let is_off = context.status()?.node(node).is_none_or(|node| !node.online);
     context.set_paused(node, false)?;
     if is_off {
-        output::say(&format!("{node} is off: it starts its server when it is back."));
+        output::say(&format!(
+            "{node} is offline: its server will start when the node rejoins the cluster."
+        ));
         return Ok(Health::Degraded);
     }
-    output::say(&format!("{node} starts its server, and follows the primary."));
-    let failure = Deadline::after(START).poll(&format!("the start of {node}'s server"), STEP, || {
+    output::say(&format!("Starting the server on {node}, as a replica of the primary."));
+    let failure = Deadline::after(START).poll(&format!("startup of the server on {node}"), STEP, || {
         context.refresh()?;
         if let Some(reason) = context.start_failure(node) {
             return Ok(Some(Some(reason.to_owned())));
@@ -114,7 +117,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         return Ok(Health::Critical);
     }
     let answered = Instant::now();
-    let works = Deadline::after(START).poll(&format!("{node} to acknowledge"), STEP, || {
+    let works = Deadline::after(START).poll(&format!("semi-sync replication on {node}"), STEP, || {
         context.refresh()?;
         let overview = context.overview()?;
         // What its first monitors find may pass.
@@ -125,7 +128,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
     })?;
     match works {
         None => {
-            output::say(&format!("{node} works."));
+            output::say(&format!("{node} is back in service."));
             Ok(Health::Fine)
         }
         Some(condition) => {
@@ -145,31 +148,35 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
     nodes.retain(|other| node.is_none_or(|node| node == other));
     let paused: Vec<String> = nodes.iter().filter(|node| context.is_paused(node)).cloned().collect();
     for node in &paused {
-        output::say(&format!("{node} is paused, and stays so: baton resume {node}"));
+        output::say(&format!(
+            "{node} is in standby and will stay there: baton unstandby {node}"
+        ));
     }
     nodes.retain(|node| context.is_ready(node));
     if nodes.is_empty() {
         return Err(Error::State(
-            "no server runs there that could be restarted: baton status".to_owned(),
+            "there is no running server to restart: see baton status".to_owned(),
         ));
     }
     let primary = context.primary();
     nodes.sort_by_key(|node| primary.as_ref() == Some(node));
     output::say(&format!(
-        "Restarts the servers of {}, one after the other.",
+        "The servers on {} will be restarted, one at a time.",
         nodes.join(", ")
     ));
     if primary.is_some_and(|primary| nodes.contains(&primary)) {
-        output::say("Before the last one, another node takes over: writes pause for about a second.");
+        output::say("A switchover precedes the last restart: writes pause for about a second.");
     }
     context.name_others(&nodes);
-    if !confirm("Go on?", yes)? {
+    if !confirm("Continue?", yes)? {
         return Ok(Health::Degraded);
     }
     for node in nodes {
         context.refresh()?;
         if context.is_paused(&node) {
-            output::say(&format!("{node} was paused meanwhile, and stays so."));
+            output::say(&format!(
+                "{node} was put in standby in the meantime and will stay there."
+            ));
             continue;
         }
         let restarted = stop(context, &node).and_then(|health| match health {
@@ -180,9 +187,9 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
             output::say_wrapped("", &error.to_string());
         }
         if !matches!(restarted, Ok(Health::Fine)) {
-            output::say(&format!("Stopped at {node}: the servers after it are as they were."));
+            output::say(&format!("Stopped at {node}: the remaining servers were not restarted."));
             if context.is_paused(&node) {
-                output::say(&format!("{node} is still paused: baton resume {node}"));
+                output::say(&format!("{node} is still in standby: baton unstandby {node}"));
             }
             return Ok(Health::Critical);
         }
@@ -213,7 +220,9 @@ impl ClusterContext {
     /// Says what else stops with these nodes.
     pub(crate) fn name_others(&self, nodes: &[String]) {
         for (node, other) in nodes.iter().filter_map(|node| Some((node, self.other_primary(node)?))) {
-            output::say(&format!("{node} is primary of {other}, too: that stops there as well."));
+            output::say(&format!(
+                "{node} is also the primary of {other}, which will be stopped there as well."
+            ));
         }
     }
 
@@ -223,7 +232,8 @@ impl ClusterContext {
         let status = self.status()?;
         if status.maintenance || status.node(node).is_some_and(|node| node.maintenance) {
             return Err(Error::State(format!(
-                "{node} is in maintenance mode, in which Pacemaker does nothing: `baton status` has the way out"
+                "{node} is in maintenance mode, so Pacemaker does not manage it: `baton status` shows how to leave \
+                 that mode"
             )));
         }
         Ok(())
@@ -236,7 +246,7 @@ impl ClusterContext {
         match nodes.iter().any(|known| known == node) {
             true => Ok(()),
             false => Err(Error::State(format!(
-                "there is no node {node} with this database; there are: {}",
+                "this database has no node {node}; its nodes are: {}",
                 nodes.join(", ")
             ))),
         }

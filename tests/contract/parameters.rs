@@ -148,7 +148,7 @@ fn what_is_missing_on_this_node_is_not_called_a_wrong_parameter() {
     let missing = |name: &str, value: &str| idle.call().param(name, value).run("start").expect(5);
     missing("binary", "/no/such/mariadbd").says(&["/no/such/mariadbd", "parameter binary"]);
     program("mariadbd", "mariadb-server");
-    missing("user", "no_such_user").says(&["no_such_user", "account"]);
+    missing("user", "no_such_user").says(&["no_such_user", "create it"]);
     missing("group", "no_such_group").says(&["no_such_group"]);
     let data = idle.path("data").display().to_string();
     idle.call().run("start").expect(5).says(&[&data, "mariadb-install-db"]);

@@ -45,7 +45,7 @@ fn demoting_or_stopping_a_server_that_does_not_run_succeeds() {
 fn promoting_without_a_server_fails_at_once() {
     let idle = Idle::new();
     let ended = idle.call().run("promote").expect(1).within(Duration::from_secs(2));
-    ended.says(&["promote failed", "no server runs"]);
+    ended.says(&["promote failed", "no server is running"]);
 }
 
 /// `Nov 21 09:00:01.123 host baton-mysql(db)[42] error: text`

@@ -53,7 +53,7 @@ fn accounts_that_may_write_to_a_read_only_server_are_named() {
             "GRANT READ ONLY ADMIN ON *.* TO baton@'%'",
         ],
     );
-    let says = ["baton@% may write to a read-only server"];
+    let says = ["baton@% can write to a read-only server"];
     lab.same_rows(&[N1, N2]);
     for node in [N1, N2] {
         validate(&lab, node, "").expect(190).says(&says);
@@ -86,7 +86,7 @@ fn an_account_that_an_old_version_gave_super_is_named() {
     lab.await_follows(N2, N1);
     let grants: Vec<String> = lab.server(N1).root().query("SHOW GRANTS FOR veteran@'%'").unwrap();
     assert!(grants[0].contains("READ_ONLY ADMIN"), "{grants:?}");
-    let says = ["veteran@% may write to a read-only server"];
+    let says = ["veteran@% can write to a read-only server"];
     validate(&lab, N1, "").expect(190).says(&says);
     // What a GRANT writes is read as it stands.
     run(&lab, &["REVOKE SUPER, READ ONLY ADMIN ON *.* FROM veteran@'%'"]);

@@ -162,7 +162,7 @@ fn apply_stall_timeout_ends_a_promotion_that_makes_no_progress() {
     impatient
         .run("promote")
         .expect(1)
-        .says(&["not promoted", "what it received"]);
+        .says(&["not promoted", "still applying its relay log"]);
     drop(reader);
     transition.carry_out_promotion();
     assert!(lab.rows(N2).contains_key(&101));

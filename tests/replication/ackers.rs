@@ -56,7 +56,7 @@ fn semi_sync_that_was_switched_off_is_on_again_with_a_later_baseline(lab: &Lab) 
 /// that somebody stopped by hand stays as it is.
 fn only_a_receiver_that_an_interrupted_action_stopped_is_started(lab: &Lab) {
     lab.stop_receiver(N2);
-    lab.monitor(N2).warns(0, &["was stopped by hand"]);
+    lab.monitor(N2).warns(0, &["was stopped manually"]);
     let path = lab.kept(N2, "record.json");
     let mut record: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(&path).unwrap()).unwrap();
     assert_eq!(record["restarts_receiver"], false);
@@ -67,7 +67,7 @@ fn only_a_receiver_that_an_interrupted_action_stopped_is_started(lab: &Lab) {
     await_list(lab, &["n2", "n3"], 1);
     lab.monitor(N2).expect(0);
     lab.stop_receiver(N2);
-    lab.monitor(N2).warns(0, &["was stopped by hand"]);
+    lab.monitor(N2).warns(0, &["was stopped manually"]);
 }
 
 /// Pacemaker forgets a server that is refreshed, and there is a moment in which the other replica is not connected.
@@ -97,7 +97,7 @@ fn a_session_with_a_global_lock_does_not_hold_up_a_stop(lab: &Lab) {
     lab.transition().stop(&[N3]).carry_out();
     assert_eq!(lab.server(N3).pid(), None);
     let logged = std::fs::read_to_string(lab.log(N3)).unwrap();
-    assert!(!logged.contains("may not prove that it has everything"), "{logged}");
+    assert!(!logged.contains("may be unable to prove"), "{logged}");
 }
 
 /// n2 received the row while it did not acknowledge, and acknowledges only what comes next: nothing can come.
@@ -130,7 +130,7 @@ fn an_applier_stopped_after_its_node_was_listed_forbids_no_promotion(lab: &Lab) 
     lab.transition().start(&[N3]).carry_out();
     let begun = || {
         let log = std::fs::read_to_string(lab.log(N3)).unwrap();
-        log.matches("this replica acknowledges from now on").count()
+        log.matches("this node is now a semi-sync replica").count()
     };
     let before = begun();
     // No monitor of n3 may come after that.

@@ -81,7 +81,7 @@ fn a_duplicate_key_is_reported_and_keeps_a_replica_from_promotion(lab: &Lab) {
     }
     lab.start_applier(N2);
     lab.await_applier(N2, "No");
-    let says = ["cannot apply: error 1062", "Duplicate entry '500'"];
+    let says = ["cannot apply a transaction: error 1062", "Duplicate entry '500'"];
     lab.monitor(N2).warns(0, &says);
     assert_eq!(lab.score(N2), None);
     lab.server(N1).crash();

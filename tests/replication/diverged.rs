@@ -82,7 +82,7 @@ fn what_a_replica_received_and_could_not_execute_stays_in_its_relay_log() {
         .report_positions()
         .try_promote()
         .expect(1)
-        .says(&["may be only there"]);
+        .says(&["may exist only there"]);
     lab.set_option("accept-loss", "1");
     lab.transition().promote(N2).carry_out();
     assert!(!lab.rows(N2).contains_key(&555));
@@ -108,7 +108,7 @@ pub(crate) fn with_accepted_loss() -> Lab {
     assert!(commit.join().unwrap().is_err());
     let transition = lab.transition().demote(N1).stop(&[N1, N3]).promote(N2).close();
     let refused = transition.report_positions().try_promote().expect(1);
-    refused.says(&["start n1 or n3", "may be only there"]);
+    refused.says(&["start n1 or n3", "may exist only there"]);
     lab.set_option("accept-loss", "1");
     lab.transition().promote(N2).carry_out();
     for part in [r#""proven":false"#, "the operator accepted a loss (start n1 or n3"] {

@@ -66,7 +66,7 @@ fn conflicts_in_several_workers_are_repaired_in_order(lab: &Lab) {
     lab.start_applier(N2);
     lab.await_applier(N2, "No");
     let ended = lab.call(N2).typed(&["repair", "n2", "--yes"]).expect(0);
-    assert!(ended.stdout.contains("equal, 4 of 4"), "{ended:#?}");
+    assert!(ended.stdout.contains("4 of 4 replaced rows match"), "{ended:#?}");
     lab.same_rows(&[N1, N2, N3]);
 }
 
@@ -79,7 +79,7 @@ fn an_errant_transaction_between_workers_is_repaired(lab: &Lab) {
     });
     lab.await_applier(N2, either("No", "Yes"));
     let ended = lab.call(N2).typed(&["repair", "n2", "--yes"]).expect(0);
-    assert!(ended.stdout.contains("changed no row (1)"), "{ended:#?}");
+    assert!(ended.stdout.contains("changed no rows (1)"), "{ended:#?}");
     lab.same_rows(&[N1, N2, N3]);
     lab.monitor(N2).expect(0);
     lab.monitor_until_ackers(N1, 2);
@@ -199,7 +199,7 @@ fn a_long_transaction_is_visible_and_is_not_started_over() {
     transition.notify(N3, "post", "promote");
 
     // The new primary does not wait for the replica that is still busy.
-    lab.monitor(N3).says(&["finishes a long transaction"]);
+    lab.monitor(N3).says(&["to finish a long transaction"]);
     assert_eq!(
         (lab.score(N3), lab.status(N3, family().receiver).as_str()),
         (None, "No")

@@ -60,7 +60,7 @@ fn a_row_that_was_inserted_on_a_replica_first_is_replaced_under_load(lab: &Lab) 
     stop_at_row(lab, N2, 500);
     load.await_rows(100);
     let ended = repair(lab, N2).expect(0);
-    for word in ["row 500 of app.t", "equal, 1 of 1"] {
+    for word in ["row 500 of app.t", "1 of 1 replaced rows match"] {
         assert!(ended.stdout.contains(word), "{ended:#?}");
     }
     load.end();
@@ -226,7 +226,7 @@ fn a_row_in_the_way_by_another_key_needs_a_new_copy(lab: &Lab) {
     write_unlogged(lab, N2, "UPDATE app.t SET v=500 WHERE id=7");
     lab.write(N1, 500);
     lab.await_applier(N2, "No");
-    refuses(lab, &["another one than the one that is to be inserted"]);
+    refuses(lab, &["is not the row being inserted"]);
     undo(lab, "UPDATE app.t SET v=7 WHERE id=7");
 }
 
@@ -235,5 +235,5 @@ fn a_write_that_a_replica_logged_needs_a_new_copy(lab: &Lab) {
     write_logged(lab, N2, "INSERT INTO app.t (id, v) VALUES (510, 0)");
     lab.write(N1, 510);
     lab.await_applier(N2, "No");
-    refuses(lab, &["somebody wrote on this replica"]);
+    refuses(lab, &["this replica has errant transactions"]);
 }

@@ -22,7 +22,7 @@ fn the_documented_privileges_suffice_for_the_life_of_a_server() {
     call.run("monitor").expect(0);
     level_10.run("validate-all").expect(0);
     call.run("promote").expect(0);
-    call.run("monitor").warns(8, &["no replica acknowledges"]);
+    call.run("monitor").warns(8, &["no semi-sync replica is connected"]);
     assert_eq!(server.ask("SELECT COUNT(*) FROM baton.probe"), "1");
     assert_eq!(scheduler(), "ON");
     level_10.run("validate-all").expect(0);

@@ -67,7 +67,7 @@ fn a_probe_gives_a_primary_the_score_back_that_pacemaker_forgot(server: &Server)
 /// Pacemaker remembers what a probe reports until the next one.
 fn a_probe_does_not_report_what_may_be_mended_before_the_next_one(server: &Server) {
     let call = server.promotable();
-    call.run("monitor").warns(8, &["no replica acknowledges"]);
+    call.run("monitor").warns(8, &["no semi-sync replica is connected"]);
     call.meta("interval", "0").run("monitor").expect(8);
 }
 
@@ -75,12 +75,12 @@ fn a_primary_without_replicas_waits_for_nobody_and_says_so(server: &Server) {
     assert!(!server.read_only());
     server.app().query_drop("INSERT INTO t (v) VALUES (815)").unwrap();
     let monitor = server.promotable().run("monitor");
-    monitor.warns(8, &["no replica acknowledges", "on this node alone"]);
+    monitor.warns(8, &["no semi-sync replica is connected", "falls back to asynchronous"]);
 }
 
 fn a_primary_that_somebody_made_read_only_fails_its_monitor(server: &Server) {
     let monitor = server.promotable();
-    monitor.run("monitor").warns(8, &["no replica acknowledges"]);
+    monitor.run("monitor").warns(8, &["no semi-sync replica is connected"]);
     assert_eq!(server.ask("SET GLOBAL read_only=1"), "");
     monitor.run("monitor").expect(1).says(&["read-only", "read_only"]);
 }
@@ -104,7 +104,10 @@ fn a_cluster_that_cannot_be_told_or_asked_neither_fails_a_monitor_nor_holds_up_a
     server.promotable().run("promote").expect(0);
     let _ = std::fs::remove_file(format!("/run/baton/{}.published", server.instance));
     let ended = garbled("attrd_updater:garbage").run("monitor");
-    ended.warns(8, &["attrd_updater", "<%garbage%>", "no replica acknowledges"]);
+    ended.warns(
+        8,
+        &["attrd_updater", "<%garbage%>", "no semi-sync replica is connected"],
+    );
     server.ask("SET GLOBAL read_only=1");
     garbled("attrd_updater:garbage")
         .run("monitor")
@@ -136,7 +139,7 @@ fn a_new_node_without_data_names_the_command_that_brings_them() {
         .promotable()
         .run("start")
         .expect(1)
-        .says(&["has no data", "baton rebuild"]);
+        .says(&["contains no data", "baton rebuild"]);
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn a_monitor_costs_a_few_milliseconds() {
     copy("/bin/sleep".as_ref(), &daemon);
     let mut daemon = Command::new(&daemon).arg("600").spawn().unwrap();
     let monitor = server.promotable();
-    monitor.run("monitor").warns(8, &["no replica acknowledges"]);
+    monitor.run("monitor").warns(8, &["no semi-sync replica is connected"]);
     for (kind, call) in [("promoted", monitor), ("probe", server.call())] {
         let ended: Vec<Ended> = (0..RUNS).map(|_| call.run("monitor")).collect();
         assert!(ended.iter().all(|ended| ended.code == 8), "{ended:?}");

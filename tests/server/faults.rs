@@ -49,7 +49,7 @@ fn a_frozen_server_whose_queue_is_full_fails_its_monitor_and_is_stopped() {
     assert!(!queued.is_empty());
     let hung = server.call().param("hang_timeout", "1s").run("monitor").expect(1);
     hung.within(2 * Duration::from_secs(1) + SLACK)
-        .says(&["does not answer"]);
+        .says(&["does not respond"]);
     server.call().run("stop").expect(0).within(Duration::from_secs(10));
     assert_eq!(server.pid(), None);
 }
@@ -109,7 +109,7 @@ fn a_second_resource_on_the_same_data_is_refused(server: &Server) {
     second
         .run("start")
         .expect(1)
-        .says(&["datadir", &server.instance, "of its own"]);
+        .says(&["datadir", &server.instance, "its own data directory"]);
     // Nor by another way to the same directory.
     let link = server.path("link");
     std::os::unix::fs::symlink(server.datadir(), &link).unwrap();
@@ -211,7 +211,7 @@ fn a_process_that_locks_a_file_of_the_data_and_is_no_server_is_left_alone() {
     for ended in ended {
         ended
             .expect(1)
-            .says(&[&stranger.id().to_string(), "python3", "no database server"]);
+            .says(&[&stranger.id().to_string(), "python3", "not a database server"]);
     }
 }
 
@@ -288,7 +288,7 @@ fn what_is_seen_of_a_primary() {
 /// What a monitor writes to find out whether the disk takes writes is nothing that replicas, or a comparison, get to see.
 fn it_is_seen_to_write_without_a_trace_in_its_history(server: &Server) {
     let before = server.position();
-    server.promotable().run("monitor").warns(8, &["no replica"]);
+    server.promotable().run("monitor").warns(8, &["no semi-sync replica"]);
     assert_eq!(server.ask("SELECT COUNT(*) FROM baton.probe"), "1");
     assert_eq!(server.position(), before);
 }
@@ -302,11 +302,11 @@ fn a_password_file_that_became_readable_does_not_fail_the_monitor(server: &Serve
 
 /// A backup that holds everything up is not a disk that hangs.
 fn a_primary_that_a_backup_has_locked_stays_primary(server: &Server) {
-    server.promotable().run("monitor").warns(8, &["no replica"]);
+    server.promotable().run("monitor").warns(8, &["no semi-sync replica"]);
     for locks in [family().backup_locks, &["FLUSH TABLES WITH READ LOCK"]] {
         let mut backup = server.root();
         locks.iter().for_each(|lock| backup.query_drop(lock).unwrap());
-        server.promotable().run("monitor").warns(8, &["no replica"]);
+        server.promotable().run("monitor").warns(8, &["no semi-sync replica"]);
     }
 }
 
@@ -317,14 +317,14 @@ fn a_promotion_finds_a_server_that_hangs(server: &Server) {
         .run("promote")
         .expect(1)
         .within(Duration::from_secs(8));
-    promoted.says(&["does not answer"]);
+    promoted.says(&["does not respond"]);
 }
 
 fn a_frozen_primary_fails_its_monitor_in_time_and_demote_kills_it(server: &Server) {
     let call = server.promotable().param("hang_timeout", "1s");
     // It has two seconds at least.
     let ended = call.run("monitor").expect(1).within(Duration::from_secs(2) + SLACK);
-    ended.says(&["does not answer", "no answer in time"]);
+    ended.says(&["does not respond", "no answer in time"]);
     let score = format!("attribute-master-{}", server.instance);
     assert_eq!(
         server.told(&score).as_deref(),

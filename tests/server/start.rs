@@ -46,7 +46,7 @@ fn a_full_data_directory_ends_the_start_with_the_words_of_the_server() {
         .expect(1)
         .within(Duration::from_secs(15));
     let log = server.path("error.log");
-    ended.says(&["the server ended during its start", log.to_str().unwrap(), "[ERROR]"]);
+    ended.says(&["the server exited during startup", log.to_str().unwrap(), "[ERROR]"]);
     assert_eq!(server.pid(), None);
     server.call().run("monitor").expect(7);
     drop(small);
@@ -63,7 +63,7 @@ fn a_data_directory_without_system_tables_ends_the_start_with_the_words_of_the_s
         .run("start")
         .expect(1)
         .within(Duration::from_secs(15));
-    ended.says(&["the server ended during its start", "[ERROR]"]);
+    ended.says(&["the server exited during startup", "[ERROR]"]);
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn a_server_that_crashes_in_its_start_is_to_be_rebuilt() {
     let server = Server::new();
     let binary = wrapped(&server, "kill -ABRT $$");
     let ended = server.call().param("binary", &binary).run("start").expect(1);
-    let ended = ended.says(&["crashed during its start", "signal: 6"]);
+    let ended = ended.says(&["crashed during startup", "signal: 6"]);
     // `baton status` has only what Pacemaker keeps of the reason.
     let reason = ended.stderr.split("ocf-exit-reason:").nth(1).unwrap();
     let kept: String = reason.chars().take(128).collect();

@@ -15,7 +15,10 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         .filter(|resource| is_address(resource) && !following.contains(resource) && !is_placed(context, resource));
     let lost = lost.map(|address| {
         let (ip, id, top) = (ip(&address), &address.id, &context.resource.top);
-        let text = format!("{ip} ({id}) does not follow the primary: clients may reach a replica, or nobody");
+        let text = format!(
+            "virtual IP {ip} ({id}) is not colocated with the primary: clients may reach a replica, or no server at \
+             all"
+        );
         let xml = format!(
             "<rsc_colocation id=\"{id}-with-primary\" rsc=\"{}\" with-rsc=\"{top}\" with-rsc-role=\"Promoted\" \
              score=\"INFINITY\"/>",
@@ -28,7 +31,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
 }
 
 pub(super) fn ip(address: &Resource) -> &str {
-    address.parameters.get("ip").map_or("the address", String::as_str)
+    address.parameters.get("ip").map_or("the virtual IP", String::as_str)
 }
 
 /// Whether somebody thought about where it goes: with another resource, in a group with one, or by a rule, as an address for readers.
@@ -61,7 +64,8 @@ fn order(context: &ClusterContext, address: &Resource) -> Option<Finding> {
     });
     let (ip, id) = (ip(address), &address.id);
     let Some(order) = order else {
-        let text = format!("{ip} may come before the primary takes writes: clients are refused meanwhile");
+        let text =
+            format!("virtual IP {ip} may start before the primary is writable: writes from clients fail until it is");
         let xml = format!(
             "<rsc_order id=\"{id}-after-promotion\" kind=\"Optional\" first=\"{}\" first-action=\"promote\" \
              then=\"{}\" then-action=\"start\"/>",
@@ -71,7 +75,9 @@ fn order(context: &ClusterContext, address: &Resource) -> Option<Finding> {
     };
     // A set of resources has no kind that a single command could change.
     let is_mandatory = order.get("then").is_some() && !["Optional", "Serialize"].contains(&order.text("kind"));
-    let text = format!("{ip} is taken away and brought back when a primary is demoted and promoted again on the spot");
+    let text = format!(
+        "virtual IP {ip} is removed and added again when a primary is demoted and promoted again on the same node"
+    );
     let xml = format!("<rsc_order id=\"{}\" kind=\"Optional\"/>", order.text("id"));
     let fix = ["cibadmin", "--modify", "--scope", "constraints", "--xml-text", &xml];
     is_mandatory.then(|| Finding::degraded(text).fix(&fix))

@@ -94,8 +94,8 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     // The first is the name since Pacemaker 3.0.3; the others still count.
     let switch = ["fencing-enabled", "stonith-enabled"];
     if let Some(name) = switch.into_iter().find(|name| option(name) == Some("false")) {
-        let text = "fencing is switched off: when the nodes do not reach each other, nothing keeps them from having a \
-                    primary each";
+        let text = "fencing is disabled: after a network partition, nothing prevents each side from having its own \
+                    primary (split-brain)";
         return vec![Finding::critical(text).next(format!("crm_attribute --name {name} --delete"))];
     }
     if context.has_watchdogs() {
@@ -107,8 +107,8 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     let people = resources.iter().any(is_person);
     let devices: Vec<String> = resources.into_iter().map(|resource| resource.id).collect();
     if devices.is_empty() {
-        let text = "there is no fencing device: what ran on a node that is lost is never started on another one. \
-                    /usr/share/doc/baton/crm-examples has a configuration for each kind";
+        let text = "no fencing device is configured: the resources of a failed node are never started on another \
+                    node. See /usr/share/doc/baton/crm-examples for an example of each device type";
         return vec![Finding::critical(text)];
     }
     let stopped = devices.iter().filter_map(|device| stopped(context, device));
@@ -127,15 +127,16 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
 fn stopped(context: &ClusterContext, device: &str) -> Option<Finding> {
     let status = context.cluster.as_ref().ok()?;
     let runs = status.of(device).any(|instance| !instance.nodes.is_empty());
-    let text = format!("fencing device {device} does not run, so nobody notices when it stops working");
+    let text =
+        format!("fencing device {device} is not running, so it is not monitored and a failure would go unnoticed");
     (!runs).then(|| Finding::critical(text).next(format!("crm_resource --why --resource {device}")))
 }
 
 fn target(fencing: &Fencing, node: &str, devices: &[String]) -> Option<Finding> {
     if devices.is_empty() {
         let text = format!(
-            "no fencing device can switch {node} off, so nothing that runs there is taken over when it is lost: does \
-             pcmk_host_map name it?"
+            "no fencing device can fence {node}, so its resources cannot fail over if the node fails: check that \
+             pcmk_host_map lists it"
         );
         return Some(Finding::critical(text).next(format!("stonith_admin --list {node}")));
     }
@@ -155,8 +156,8 @@ fn unproven(context: &ClusterContext, fencing: &Fencing, device: &str) -> Option
     targets.sort_by_key(|node| *node == context.own_name);
     let target = targets.first()?;
     let text = format!(
-        "fencing device {device} has switched no node off since the cluster was started, and nothing else shows that it can. \
-         This restarts {target}:"
+        "fencing device {device} is untested: it has not fenced any node since the cluster was started. To test it \
+         (this reboots {target}):"
     );
     (!fencing.has_proven(device)).then(|| Finding::degraded(text).next(format!("stonith_admin --reboot {target}")))
 }

@@ -61,11 +61,15 @@ fn state(unit: &str) -> String {
 fn unit(name: &str, wanted: bool, state: &str) -> Option<Finding> {
     match (wanted, state) {
         (true, "disabled") => {
-            let text = format!("{name} does not start at boot: after a power failure this node stays away");
+            let text =
+                format!("{name} is not enabled at boot: after a power failure this node will not rejoin the cluster");
             Some(Finding::degraded(text).fix(&["systemctl", "enable", name]))
         }
         (false, "enabled") => {
-            let text = format!("{name} starts a server at boot behind the cluster's back, and that one takes writes");
+            let text = format!(
+                "{name} starts a database server at boot, outside the cluster's control, and that server accepts \
+                 writes"
+            );
             Some(Finding::critical(text).fix(&["systemctl", "disable", name]))
         }
         _ => None,
@@ -75,7 +79,8 @@ fn unit(name: &str, wanted: bool, state: &str) -> Option<Finding> {
 fn elsewhere(ip: &str) -> Option<Finding> {
     let place = network_config::find(ip.parse().ok()?, AT_BOOT).next()?;
     let text = format!(
-        "{ip} is also configured in {}, line {}: when this node boots, two nodes have that address. Remove it there",
+        "virtual IP {ip} is also configured in {}, line {}: when this node boots, two nodes will have the same \
+         address. Remove it from that file",
         place.path.display(),
         place.line
     );
@@ -89,10 +94,10 @@ fn unlisted(node: &str, name: &str) -> Option<Finding> {
     }
     let found = resolve::addresses(name, 0, Deadline::after(QUICK));
     let Some(address) = found.ok().and_then(|found| found.first().copied()) else {
-        let text = format!("nobody here knows the address of {node}: add {name} to /etc/hosts");
+        let text = format!("cannot resolve the address of {node}: add {name} to /etc/hosts");
         return Some(Finding::critical(text));
     };
-    let text = format!("only a name server knows the address of {node}, and a failover must not depend on one");
+    let text = format!("the address of {node} resolves only through DNS, and a failover must not depend on DNS");
     Some(Finding::degraded(text).next(format!("echo '{} {name}' >>/etc/hosts", address.ip())))
 }
 
@@ -113,7 +118,7 @@ fn disks(places: &[PathBuf]) -> Vec<Finding> {
 
 fn room(place: &Path, free: u64, size: u64) -> Option<Finding> {
     let text = format!(
-        "the disk of {} has {} MiB left of {}",
+        "the file system of {} has only {} MiB free of {}",
         place.display(),
         free >> 20,
         size >> 20

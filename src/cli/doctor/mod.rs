@@ -46,16 +46,16 @@ struct Seen<'a> {
 
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(super) struct Options {
-    /// Do what is safe at any time, after one question
+    /// Apply the fixes that are safe at any time, after confirmation
     #[arg(long)]
     fix: bool,
-    /// Answer that question with yes
+    /// Do not ask for confirmation
     #[arg(long, requires = "fix")]
     yes: bool,
-    /// Look only at what nobody but this node can see
+    /// Run only this node's local checks
     #[arg(long)]
     here: bool,
-    /// Print one JSON document
+    /// Print the result as JSON
     #[arg(long, conflicts_with = "fix")]
     json: bool,
 }
@@ -140,11 +140,11 @@ fn mend(context: &ClusterContext, diagnosis: &Diagnosis, yes: bool) -> Result<bo
     if fixes.is_empty() {
         return Ok(false);
     }
-    output::say("This is safe at any time:");
+    output::say("These fixes are safe to apply at any time:");
     for (node, words) in &fixes {
         output::say(&format!("    {node}: {}", finding::typed(words)));
     }
-    if !output::confirm("Do it?", yes)? {
+    if !output::confirm("Apply them?", yes)? {
         return Ok(false);
     }
     let (here, there): (Vec<_>, Vec<_>) = fixes.into_iter().partition(|(node, _)| *node == context.own_name);
@@ -176,28 +176,28 @@ fn print(diagnosis: &Diagnosis) {
     };
     let (critical, degraded) = (of(Health::Critical), of(Health::Degraded));
     if diagnosis.findings.is_empty() {
-        output::say_painted(Colour::Green, "Nothing is wrong.");
+        output::say_painted(Colour::Green, "No problems found.");
     }
     if !critical.is_empty() {
-        output::say_painted(Colour::Red, "This makes a failover impossible or unsafe:");
+        output::say_painted(Colour::Red, "Critical (failover is impossible or unsafe):");
         finding::print(&critical);
     }
     if !degraded.is_empty() {
         if !critical.is_empty() {
             output::say("");
         }
-        output::say_painted(Colour::Yellow, "To be mended before a bad night:");
+        output::say_painted(Colour::Yellow, "Warnings (fix these before the next outage):");
         finding::print(&degraded);
     }
     if diagnosis.findings.iter().any(|finding| finding.fix.is_some()) {
-        output::say("\nWhat is safe at any time is done by: baton doctor --fix");
+        output::say("\nTo apply the fixes that are safe at any time: baton doctor --fix");
     }
     if !diagnosis.unseen.is_empty() {
         let nodes = diagnosis.unseen.join(" and ");
         output::say("");
         output::say_wrapped(
             "",
-            &format!("This node may not ssh to {nodes}, and some things only they can see. Type there:"),
+            &format!("Cannot connect to {nodes} by SSH, so their local checks were skipped. Run this there:"),
         );
         output::say("    baton doctor --here");
     }

@@ -20,18 +20,18 @@ fn arithmetic(votes: Votes) -> Option<Finding> {
     let expected = votes.expected;
     match (expected, votes.two_node) {
         (2, false) => {
-            let text = "both votes are needed: if one node is lost, the other one stops, too. Put `two_node: 1` into the \
-                        section quorum of /etc/corosync/corosync.conf on both nodes, then:";
+            let text = "quorum needs both votes: if one node fails, the other stops too. Add `two_node: 1` to the \
+                        quorum section of /etc/corosync/corosync.conf on both nodes, then run:";
             Some(Finding::critical(text).next("corosync-cfgtool -R"))
         }
         (2, true) if !votes.wait_for_all => {
-            let text = "a node that boots alone does not wait for the other one, which may have newer data, but has it fenced. \
-                        Take `wait_for_all: 0` out of /etc/corosync/corosync.conf on both nodes, then:";
+            let text = "a node that boots alone fences the other node, which may have newer data, instead of waiting \
+                        for it. Remove `wait_for_all: 0` from /etc/corosync/corosync.conf on both nodes, then run:";
             Some(Finding::critical(text).next("corosync-cfgtool -R"))
         }
         (4.., _) if expected.is_multiple_of(2) => Some(Finding::degraded(format!(
-            "{expected} votes survive no more losses than {}, and a network that splits them into halves stops both: add a \
-             machine that only votes, or take one away",
+            "{expected} votes tolerate no more failures than {}, and an even network split stops both halves: add a \
+             witness (a node that only votes), or remove one vote",
             expected - 1
         ))),
         _ => None,
@@ -43,21 +43,21 @@ fn split(context: &ClusterContext) -> Vec<Finding> {
     let is_set = |value: Option<&str>| value.is_some_and(|value| value.contains(|c| matches!(c, '1'..='9')));
     let mut found = Vec::new();
     if !is_set(context.configuration.option("priority-fencing-delay")) {
-        let text = "when the link between the nodes fails, each has the other one fenced, and the primary may lose: \
-                    priority-fencing-delay lets it win";
+        let text = "if the link between the nodes fails, each tries to fence the other, and the primary may lose that \
+                    race: set priority-fencing-delay so that it wins";
         let fix = ["crm_attribute", "--name", "priority-fencing-delay", "--update", "3s"];
         found.push(Finding::degraded(text).fix(&fix));
     }
     let priority = context.resource.meta.get("priority").map(String::as_str);
     if !is_set(priority.or(context.configuration.default_of("rsc_defaults", "priority"))) {
-        let text = "the database has no priority, so priority-fencing-delay does not know the primary's node";
+        let text = "the database resource has no priority, so priority-fencing-delay cannot favor the primary's node";
         found.push(Finding::degraded(text).fix(&set_meta(context, "priority", "1")));
     }
     found
 }
 
 fn without_quorum(context: &ClusterContext) -> Option<Finding> {
-    let text = "no-quorum-policy=ignore: a part of the cluster that lost the others goes on, and has them fenced";
+    let text = "no-quorum-policy=ignore: a partition without quorum keeps running and fences the other nodes";
     let is_ignored = context.configuration.option("no-quorum-policy") == Some("ignore");
     is_ignored.then(|| Finding::critical(text).next("crm_attribute --name no-quorum-policy --update stop"))
 }

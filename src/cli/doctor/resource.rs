@@ -32,24 +32,30 @@ fn clone(context: &ClusterContext) -> Vec<Finding> {
         return Vec::new();
     };
     if !clone.promotable {
-        let text =
-            format!("{id} is no promotable clone, so no other node takes over: crm-examples/three-nodes.crm has one");
+        let text = format!(
+            "{id} is not a promotable clone, so it cannot fail over to another node: see \
+                 crm-examples/three-nodes.crm"
+        );
         return vec![Finding::critical(text)];
     }
     let mut found = Vec::new();
     if !clone.notifies {
-        let text = format!("the clone of {id} sends no notifications: no server starts, and no promotion is proven");
+        let text = format!(
+            "the clone of {id} has notifications disabled: no server can start, and no promotion can be verified"
+        );
         found.push(Finding::critical(text).fix(&set_meta(context, "notify", "true")));
     }
     if clone.promoted_max.is_some_and(|most| most != 1) {
-        let text = format!("the clone of {id} may have several primaries: no server starts like that");
+        let text = format!("the clone of {id} allows more than one primary: no server starts with this setting");
         found.push(Finding::critical(text).fix(&set_meta(context, "promoted-max", "1")));
     }
     let nodes = context.nodes().len();
     let instances = clone.instances.unwrap_or_else(|| context.configuration.nodes().len());
     if instances != nodes {
-        let text =
-            format!("clone-max is {instances}, but {nodes} nodes may run {id}: promotions count on all instances");
+        let text = format!(
+            "clone-max is {instances}, but {nodes} nodes may run {id}: a promotion needs an instance on each of \
+                 them"
+        );
         let next = set_meta(context, "clone-max", &nodes.to_string()).join(" ");
         found.push(Finding::degraded(text).next(next));
     }
@@ -114,10 +120,10 @@ fn operation(context: &ClusterContext, advised: &Element) -> Option<Finding> {
     let get = |attribute: &str| known?.get(attribute).map(String::as_str);
     let role = advised
         .get("role")
-        .map(|role| format!(" of role {role}"))
+        .map(|role| format!(" for role {role}"))
         .unwrap_or_default();
     if name == "monitor" && known.is_none() {
-        let text = format!("there is no monitor{role}: nobody notices when such a server fails");
+        let text = format!("there is no monitor operation{role}: server failures go undetected");
         let fix = change(context, &advised.attributes(), &[]);
         return Some(Finding::critical(text).fix(&fix));
     }
@@ -127,11 +133,14 @@ fn operation(context: &ClusterContext, advised: &Element) -> Option<Finding> {
     let timeout = timeout.and_then(parse_time).unwrap_or(DEFAULT_TIMEOUT);
     if parse_time(advised.text("timeout")).is_some_and(|advised| timeout < advised) {
         let least = advised.text("timeout");
-        wrong.push(format!("may take {} s, and {least} are advised", timeout.as_secs()));
+        wrong.push(format!(
+            "has a timeout of {} s, but at least {least} is recommended",
+            timeout.as_secs()
+        ));
         right.push(("timeout", least));
     }
     if (name == "promote" || promoted) && get("on-fail") != Some("demote") {
-        wrong.push("lacks on-fail=demote, so a failure stops servers that another node needs".to_owned());
+        wrong.push("lacks on-fail=demote, so a failure stops servers that another node still needs".to_owned());
         right.push(("on-fail", "demote"));
     }
     let named = Operation::from([
@@ -172,8 +181,10 @@ fn threshold(context: &ClusterContext) -> Option<Finding> {
     let own = context.resource.meta.get(NAME).map(String::as_str);
     let value = own.or_else(|| context.configuration.default_of("rsc_defaults", NAME));
     let value = value.filter(|value| !["INFINITY", "0"].contains(value))?;
-    let text =
-        format!("{NAME}={value}: after so many failures, or refused promotions, a node's server is stopped for good");
+    let text = format!(
+        "{NAME}={value}: after that many failures or refused promotions, the server on a node is stopped \
+             permanently"
+    );
     let next = match own {
         Some(_) => format!(
             "crm_resource --resource {} --meta --delete-parameter {NAME}",

@@ -21,7 +21,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     let own_name = &seen.context.own_name;
     let mut found: Vec<Finding> = overview.weaknesses().into_iter().map(weakness).collect();
     found.extend(overview.twins().map(|(one, other, what)| {
-        let text = format!("has {what} like {one}: neither can replicate from the other");
+        let text = format!("has the same {what} as {one}: neither can replicate from the other");
         Finding::critical(text).on(other)
     }));
     found.extend(differing(&versions.collect::<Vec<_>>()));
@@ -37,7 +37,9 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     let place = primary.map_or(own_name.as_str(), |member| member.node.as_str());
     let client = client(primary);
     if let Some(grant) = examined.iter().find_map(|one| one.missing_grant.clone()) {
-        let text = format!("the replication account lacks privileges, which failovers need. On {place}, the primary:");
+        let text = format!(
+            "the replication account lacks privileges that a failover needs. Run this on the primary, {place}:"
+        );
         let next = typed(&[client.to_owned(), "--execute".to_owned(), grant]);
         found.push(Finding::critical(text).on(place).next(next));
     }
@@ -71,10 +73,11 @@ fn differing(versions: &[(&str, &str)]) -> Option<Finding> {
     let differ = versions.iter().any(|(_, version)| version != first);
     let list: Vec<String> = versions
         .iter()
-        .map(|(node, version)| format!("{node} has {version}"))
+        .map(|(node, version)| format!("{node} runs {version}"))
         .collect();
     let text = format!(
-        "the servers have different versions: {}. Once a newer one is primary, older ones may not be able to follow",
+        "the servers run different versions: {}. Once a newer one becomes primary, older ones may be unable to \
+         replicate from it",
         list.join(", ")
     );
     differ.then(|| Finding::degraded(text))
@@ -92,7 +95,9 @@ fn several_domains(overview: &Overview) -> Option<Finding> {
 fn wrong_clock(node: &str, ahead_ms: i128, own_name: &str) -> Option<Finding> {
     let seconds = ahead_ms.abs() / 1000;
     let how = if ahead_ms > 0 { "ahead of" } else { "behind" };
-    let text = format!("the clock is {seconds} s {how} that of {own_name}: does one of them follow no time server?");
+    let text = format!(
+        "the clock is {seconds} s {how} the clock of {own_name}: check time synchronization (NTP) on both nodes"
+    );
     let next = "timedatectl timesync-status || chronyc tracking";
     (ahead_ms.abs() > CLOCKS_DIFFER_MS).then(|| Finding::degraded(text).on(node).next(next))
 }
@@ -106,7 +111,8 @@ fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
         more => format!(" and {more} more"),
     };
     let text = format!(
-        "not crash-safe, so after a crash their rows may differ from node to node: {}{more}. On {place}, the primary:",
+        "these tables are not crash-safe, so their rows may differ between nodes after a crash: {}{more}. Run this on \
+         the primary, {place}:",
         names.join(", ")
     );
     let convert = |table: &Table| format!("ALTER TABLE {} ENGINE=InnoDB", table.quoted());
@@ -118,7 +124,7 @@ fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
 /// Why the servers could not be asked at all.
 pub(super) fn unknown(overview: &crate::error::Result<Overview>) -> Option<Finding> {
     let error = overview.as_ref().err()?;
-    Some(Finding::critical(format!("the servers cannot be asked: {error}")))
+    Some(Finding::critical(format!("cannot query the servers: {error}")))
 }
 
 #[cfg(test)]
@@ -129,7 +135,7 @@ mod tests {
     fn one_other_version_is_enough() {
         assert_eq!(differing(&[("n1", "11.8.6"), ("n2", "11.8.6")]), None);
         let found = differing(&[("n1", "11.8.6"), ("n2", "11.8.6"), ("n3", "10.11.2")]).unwrap();
-        assert!(found.trouble.problem.contains("n3 has 10.11.2"), "{found:?}");
+        assert!(found.trouble.problem.contains("n3 runs 10.11.2"), "{found:?}");
         assert_eq!(differing(&[]), None);
     }
 
@@ -137,7 +143,10 @@ mod tests {
     fn clocks_may_differ_by_the_time_of_an_answer() {
         assert_eq!(wrong_clock("n2", -900, "n1"), None);
         let found = wrong_clock("n2", -61_400, "n1").unwrap();
-        assert!(found.trouble.problem.contains("61 s behind that of n1"), "{found:?}");
+        assert!(
+            found.trouble.problem.contains("61 s behind the clock of n1"),
+            "{found:?}"
+        );
     }
 
     #[test]

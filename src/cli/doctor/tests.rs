@@ -130,19 +130,19 @@ const PLANTS: [(&str, &str, &str, &str); 14] = [
     (
         "</cluster_property_set>",
         r#"<nvpair name="stonith-enabled" value="false"/></cluster_property_set>"#,
-        "fencing is switched off",
+        "fencing is disabled",
         "--name stonith-enabled --delete",
     ),
     (
         r#"<nvpair name="notify" value="true"/>"#,
         "",
-        "no notifications",
+        "notifications disabled",
         "notify --parameter-value true",
     ),
     (
         r#"name="promoted-max" value="1""#,
         r#"name="promoted-max" value="2""#,
-        "several primaries",
+        "more than one primary",
         "promoted-max",
     ),
     (
@@ -154,13 +154,13 @@ const PLANTS: [(&str, &str, &str, &str); 14] = [
     (
         "300s",
         "60s",
-        "start of db may take 60 s, and 300s",
+        "start of db has a timeout of 60 s, but at least 300s",
         r#"<op id="db-start-0s" timeout="300s"/>"#,
     ),
     (
         r#"<op name="stop" timeout="120s" interval="0s" id="db-stop-0s"/>"#,
         "",
-        "stop of db may take 20 s",
+        "stop of db has a timeout of 20 s",
         r#"<op id="db-stop-0s" interval="0s" name="stop" timeout="120s"/>"#,
     ),
     (
@@ -172,7 +172,7 @@ const PLANTS: [(&str, &str, &str, &str); 14] = [
     (
         r#"<op name="monitor" interval="1s" role="Promoted" timeout="10s" on-fail="demote" id="db-monitor-1s"/>"#,
         "",
-        "no monitor of role Promoted",
+        "no monitor operation for role Promoted",
         r#"role="Promoted""#,
     ),
     (
@@ -190,14 +190,14 @@ const PLANTS: [(&str, &str, &str, &str); 14] = [
     (
         "rsc_colocation",
         "ignored",
-        "10.0.0.100 (db-ip) does not follow",
+        "10.0.0.100 (db-ip) is not colocated",
         "<rsc_colocation",
     ),
-    ("rsc_order", "ignored", "before the primary takes writes", "<rsc_order"),
+    ("rsc_order", "ignored", "before the primary is writable", "<rsc_order"),
     (
         r#" kind="Optional""#,
         "",
-        "taken away and brought back",
+        "removed and added again",
         r#"<rsc_order id="after" kind="Optional"/>"#,
     ),
 ];
@@ -236,7 +236,7 @@ fn an_order_after_something_else_than_the_database_is_left_alone() {
 fn fencing_must_reach_every_node_and_have_worked() {
     let mut unable = proven();
     unable.devices[2].1.clear();
-    finds(&examine(HEALTHY, THREE, unable), "can switch n3 off", "--list n3");
+    finds(&examine(HEALTHY, THREE, unable), "can fence n3", "--list n3");
 
     let never = Fencing {
         attempts: Vec::new(),
@@ -245,7 +245,7 @@ fn fencing_must_reach_every_node_and_have_worked() {
     // Not the primary.
     finds(
         &examine(HEALTHY, THREE, never),
-        "has switched no node off",
+        "has not fenced any node",
         "--reboot n2",
     );
 
@@ -302,7 +302,7 @@ fn two_nodes_need_settings_of_their_own() {
     };
     finds(
         &examine(&right, forgotten, proven()),
-        "both votes are needed",
+        "quorum needs both votes",
         "corosync-cfgtool",
     );
     let hasty = Votes {
@@ -311,7 +311,7 @@ fn two_nodes_need_settings_of_their_own() {
     };
     finds(
         &examine(&right, hasty, proven()),
-        "boots alone does not wait",
+        "boots alone fences the other node",
         "corosync-cfgtool",
     );
 }
@@ -327,5 +327,8 @@ fn an_even_number_of_votes_is_no_better_than_one_less() {
     };
     assert_eq!(examine(HEALTHY, votes(5), proven()), []);
     let found = examine(HEALTHY, votes(4), proven());
-    assert!(found[0].trouble.problem.contains("no more losses than 3"), "{found:?}");
+    assert!(
+        found[0].trouble.problem.contains("no more failures than 3"),
+        "{found:?}"
+    );
 }

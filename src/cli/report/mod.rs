@@ -31,9 +31,9 @@ const EVENT: time::Duration = time::Duration::minutes(2);
 
 #[derive(Debug, Clone, clap::Args)]
 pub(super) struct Options {
-    /// The archive; default: baton-report-TIME.tar.gz in this directory
+    /// The archive to create [default: baton-report-TIME.tar.gz in the current directory]
     file: Option<PathBuf>,
-    /// Print what this node has to say, as JSON, for the node that makes the archive
+    /// Print only this node's part as JSON (used by the node that creates the archive)
     #[arg(long, conflicts_with = "file")]
     here: bool,
 }
@@ -77,14 +77,17 @@ pub(super) fn run(context: &ClusterContext, options: &Options) -> Result<Health>
 
 fn told(path: &Path, nodes: &[String], silent: &[String]) {
     let text = format!(
-        "{} has the logs, the configuration and the state of {}. Passwords and tokens are taken out; names, addresses and \
-         what the servers wrote into their logs are in it.",
+        "{} contains the logs, configuration and state of {}. Passwords and tokens are redacted; host names, \
+         addresses and the contents of the server logs are not.",
         path.display(),
         nodes.join(", ")
     );
     output::say_wrapped("", &text);
     if !silent.is_empty() {
-        let text = format!("This node may not ssh to {}. Type there, too:", silent.join(" and "));
+        let text = format!(
+            "Cannot connect to {} by SSH. Run this there as well:",
+            silent.join(" and ")
+        );
         output::say("");
         output::say_wrapped("", &text);
         output::say("    baton report");
@@ -118,7 +121,7 @@ fn timeline(context: &ClusterContext, nodes: &BTreeMap<String, Texts>) -> String
         .filter_map(|(node, texts)| Some((node, texts.get("pacemaker.log")?)));
     let marks = timeline::merge(logs.flat_map(|(node, log)| reader.marks(log, node, month)).collect());
     let mut text = format!(
-        "What {} did, in the times of their logs.\n",
+        "Events on {}, with the timestamps of each node's log.\n",
         nodes.keys().cloned().collect::<Vec<_>>().join(", ")
     );
     let mut last = None;
@@ -139,7 +142,7 @@ fn line(mark: &Mark) -> String {
 }
 
 fn archive(directory: &str, texts: &Texts) -> Result<Vec<u8>> {
-    let failed = |error| Error::os("making the archive", error);
+    let failed = |error| Error::os("creating the archive", error);
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
     for (name, text) in texts {
         let mut header = tar::Header::new_gnu();

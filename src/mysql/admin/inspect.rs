@@ -133,7 +133,7 @@ impl Overview {
         let grant = || -> Result<Option<String>> {
             let mut connection = connect::local_connection(&self.config, ASK)?;
             let grant = account::missing_grant(&mut connection, version, Duty::Administer)?;
-            Ok(grant.map(|grant| format!("the agent's own account lacks privileges: {grant}")))
+            Ok(grant.map(|grant| format!("the agent's database account (admin_user) lacks privileges: {grant}")))
         };
         let writers = validate::writing_accounts(&self.config).map(|reason| reason.map(|reason| reason.to_string()));
         let told = |answer: Result<Option<String>>| answer.unwrap_or_else(|error: Error| Some(error.to_string()));

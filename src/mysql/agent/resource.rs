@@ -69,10 +69,12 @@ impl Resource<'_> {
     fn answer(&self, seen: Seen) -> Result<Server> {
         match seen {
             Seen::Running(_, Answer::Server(server)) => Ok(*server),
-            Seen::Running(_, Answer::Refused(how)) => Err(Error::State(format!("the server refuses the agent: {how}"))),
-            Seen::Running(_, Answer::Silent(how)) => Err(Error::State(format!("the server does not answer: {how}"))),
+            Seen::Running(_, Answer::Refused(how)) => Err(Error::State(format!(
+                "the server refuses the agent's connection: {how}"
+            ))),
+            Seen::Running(_, Answer::Silent(how)) => Err(Error::State(format!("the server does not respond: {how}"))),
             Seen::Absent => Err(Error::State(format!(
-                "no server runs on {}",
+                "no server is running on {}",
                 self.config.datadir.display()
             ))),
         }

@@ -35,7 +35,7 @@ pub(crate) fn launch(config: &Config, version: &str) -> Result<()> {
         return Ok(());
     }
     log::info(&format!(
-        "the system tables may be those of another version than {version}: running {PROGRAM}"
+        "the system tables may be from a version other than {version}: running {PROGRAM}"
     ));
     let nowhere = File::options().write(true).open("/dev/null");
     let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
@@ -59,12 +59,12 @@ pub(crate) fn main() -> ExitCode {
     log::open(&env, APPLET);
     match upgrade(env) {
         Ok(()) => {
-            log::info("the system tables are those of the server's version");
+            log::info("the system tables match the server's version");
             ExitCode::SUCCESS
         }
         Err(error) => {
             log::error(&format!(
-                "the system tables are not upgraded ({error}): run {PROGRAM} on this node"
+                "cannot upgrade the system tables ({error}): run {PROGRAM} on this node"
             ));
             ExitCode::FAILURE
         }

@@ -64,10 +64,12 @@ fn lost_as_primary(server: &Server, record: &Record, epoch: &Epoch) -> Option<Re
     }
     // Another machine with this name, or this one restored from a backup, has other data.
     if record.last_opened() != epoch.number {
-        return lost("it has no record of that".to_owned());
+        return lost("its state record does not contain that epoch".to_owned());
     }
     match &record.damage {
-        Some(Damage::History(setting)) => lost(format!("its machine crashed while it ran without {setting}")),
+        Some(Damage::History(setting)) => lost(format!(
+            "its host crashed while the server was running without {setting}"
+        )),
         Some(Damage::Tables) => Some(Reason::DamagedTables),
         None => None,
     }

@@ -14,84 +14,94 @@ pub(crate) enum Reason {
     #[error("{0}")]
     Mistake(String),
     // The server.
-    #[error("the server process runs but does not answer: {0}")]
+    #[error("the server process is running but does not respond: {0}")]
     NotAnswering(String),
     #[error("the server is alive but refuses the agent's connection: {0}")]
     AgentRefused(String),
-    #[error("the server is writable although the cluster did not promote it: somebody switched read_only off")]
+    #[error(
+        "the server is writable although the cluster did not promote it: read_only was set to OFF outside the cluster"
+    )]
     WritableReplica,
-    #[error("the server is writable although {node} was promoted since, in epoch {epoch}: it must be demoted")]
+    #[error("the server is writable although {node} has since been promoted, in epoch {epoch}: it must be demoted")]
     HasSuccessor { node: String, epoch: u64 },
-    #[error("accounts with CONNECTION_ADMIN may write: SET GLOBAL super_read_only=ON")]
+    #[error("accounts with CONNECTION_ADMIN can still write: run SET GLOBAL super_read_only=ON")]
     AdministratorsMayWrite,
-    #[error("the primary is read-only: somebody switched read_only on")]
+    #[error("the primary is read-only: read_only was set to ON outside the cluster")]
     ReadOnlyPrimary,
-    #[error("the server answers, but cannot write to its disk: {0}")]
+    #[error("the server responds, but cannot write to its disk: {0}")]
     DiskStuck(String),
-    #[error("the disk is full: {0}; make room, for example with PURGE BINARY LOGS")]
+    #[error("the disk is full: {0}; free up space, for example with PURGE BINARY LOGS")]
     DiskFull(String),
-    #[error("a disk that hangs will not be noticed (write_timeout), as the agent may not write: {0}")]
+    #[error("a hung disk will not be detected (write_timeout), because the agent is not allowed to write: {0}")]
     DiskUntested(String),
-    #[error("the server still runs {0}: restart it, replicas first")]
+    #[error("the server is still running {0}: restart it, replicas first")]
     Outdated(String),
     #[error("GTIDs cannot be compared without {0}: set it in the server's configuration file")]
     MissingGtidSetting(String),
     #[error(
-        "a crash of the machine may lose confirmed transactions: SET GLOBAL {0}, and set it in the server's \
-         configuration file"
+        "a host crash may lose committed transactions: run SET GLOBAL {0}, and set it in the server's configuration \
+         file"
     )]
     NotDurable(String),
     #[error(
-        "{} may write to a read-only server, also to a former primary: REVOKE READ ONLY ADMIN, SUPER ON *.* from them, \
-         drop the role that gives it, or name them in trusted_accounts", .0.join(", ")
+        "{} can write to a read-only server, including a former primary: REVOKE READ ONLY ADMIN, SUPER ON *.* from \
+         them, drop the role that grants it, or list them in trusted_accounts", .0.join(", ")
     )]
     MayWrite(Vec<String>),
     #[error(
-        "the agent cannot check which accounts may write to a read-only server: GRANT SELECT ON mysql.global_priv and \
+        "the agent cannot check which accounts can write to a read-only server: GRANT SELECT ON mysql.global_priv and \
          GRANT SELECT ON mysql.roles_mapping to admin_user"
     )]
     AccountsUnchecked,
 
     // Acknowledgements.
-    #[error("commits wait for {needed} acknowledgements, and only {clients} replicas acknowledge")]
+    #[error("commits wait for {needed} acknowledgements, but only {clients} semi-sync replicas are connected")]
     TooFewAckers { needed: usize, clients: usize },
-    #[error("no replica acknowledges: commits wait for alone_after at most, and are then on this node alone")]
+    #[error(
+        "no semi-sync replica is connected: commits wait for at most alone_after, then the primary falls back to \
+         asynchronous replication"
+    )]
     Alone,
     #[error(
-        "somebody changed the semi-synchronous settings of the primary: what was confirmed since may be on this node alone \
-         (right are wait point AFTER_SYNC, timeout {NO_FALLBACK_MS}, and waiting without replicas); the agent sets them again"
+        "the primary's semi-sync settings were changed outside the cluster: transactions committed since may exist \
+         only on this node (expected: wait point AFTER_SYNC, timeout {NO_FALLBACK_MS}, and waiting even without \
+         replicas); the agent restores them"
     )]
     SemiSyncChanged,
     #[error(
-        "semi-synchronous replication is not installed, so confirmed transactions may be on the primary alone: INSTALL PLUGIN \
-         rpl_semi_sync_source SONAME 'semisync_source.so', and rpl_semi_sync_replica likewise"
+        "semi-synchronous replication is not installed, so committed transactions may exist only on the primary: \
+         INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so', and likewise rpl_semi_sync_replica"
     )]
     NoSemiSync,
 
     // Replication.
-    #[error("the replica cannot receive: error {}: {}", .0.code, .0.text)]
+    #[error("the replica cannot receive from its source: error {}: {}", .0.code, .0.text)]
     ReceiverFailed(ThreadError),
-    #[error("the replica cannot apply: error {}: {}; baton repair mends that, or says what does", .0.code, .0.text)]
+    #[error(
+        "the replica cannot apply a transaction: error {}: {}; baton repair fixes this or tells you how to",
+        .0.code, .0.text
+    )]
     ApplierFailed(ThreadError),
-    #[error("replication was stopped by hand: START REPLICA resumes it while the primary is up")]
+    #[error("replication was stopped manually: START REPLICA resumes it while the primary is up")]
     ReplicationStopped,
     // With a number of seconds it would be a new reason each time, and each is told and logged.
-    #[error("the replica is further behind than max_lag={} s", .0.as_secs())]
+    #[error("replication lag exceeds max_lag={} s", .0.as_secs())]
     Lagging(Duration),
-    #[error("the applier waits for a lock ({0}): end the session that holds it")]
+    #[error("the applier is waiting for a lock ({0}): kill the session that holds it")]
     ApplierBlocked(String),
     #[error(
-        "this replica skips a part of what is committed ({0}), so it is not promoted: remove that setting and run baton \
-         rebuild, or set the parameter loss=bounded to keep it"
+        "this replica filters out some committed changes ({0}), so it will not be promoted: remove that setting and \
+         run baton rebuild, or set the parameter loss=bounded to keep it"
     )]
     Filtered(String),
     #[error("this replica may have skipped transactions ({0}), so rows may be missing: rebuild it from the primary")]
     Skipped(String),
-    #[error("this node cannot follow primary {primary}: {how}")]
+    #[error("this node cannot replicate from primary {primary}: {how}")]
     CannotFollow { primary: String, how: String },
     #[error(
-        "somebody wrote on this replica: primary {primary} does not have transactions up to {extra}; baton repair removes \
-         errant transactions that changed no row; otherwise compare the data, then rebuild this node from the primary"
+        "this replica has errant transactions: primary {primary} does not have transactions up to {extra}; baton \
+         repair removes errant transactions that changed no rows; otherwise compare the data, then rebuild this node \
+         from the primary"
     )]
     WrittenOnReplica { primary: String, extra: Position },
 
@@ -102,27 +112,29 @@ pub(crate) enum Reason {
     )]
     AheadOfPrimary { primary: String, extra: Position },
     #[error(
-        "quarantined: this node received transactions up to {extra} that primary {primary} does not have, and did not execute \
-         them; its relay log is kept: repair the applier, or extract them with mariadb-binlog"
+        "quarantined: this node received transactions up to {extra} that primary {primary} does not have, and has not \
+         applied them; its relay log is kept: repair the applier, or extract them with mariadb-binlog"
     )]
     ReceivedBeyondPrimary { primary: String, extra: Position },
     #[error(
-        "quarantined: rows may be missing, as this node crashed while it ran without innodb_flush_log_at_trx_commit=1; rebuild \
-         this node from the primary"
+        "quarantined: rows may be missing, because this node crashed while running without \
+         innodb_flush_log_at_trx_commit=1; rebuild this node from the primary"
     )]
     DamagedTables,
     #[error(
-        "quarantined: this node lacks transactions that were written on it, as after a restore, and would skip them when it \
-         receives them; rebuild it from primary {0}"
+        "quarantined: this node lacks transactions that originated on it (for example after a restore) and would skip \
+         them if it received them again; rebuild it from primary {0}"
     )]
     LostOwnTransactions(String),
     #[error(
-        "quarantined: this node's data are a copy without a position, so it would execute transactions twice: set it with SET \
-         GLOBAL gtid_slave_pos (MariaDB) or gtid_purged (MySQL), or rebuild this node from primary {0}"
+        "quarantined: this node's data is a copy without a GTID position, so transactions would be applied twice: set \
+         the position with SET GLOBAL gtid_slave_pos (MariaDB) or gtid_purged (MySQL), or rebuild this node from \
+         primary {0}"
     )]
     NoPosition(String),
     #[error(
-        "quarantined: this node's GTID position was reset or set back, so it no longer describes the data; rebuild this node"
+        "quarantined: this node's GTID position was reset or moved back, so it no longer matches the data; rebuild \
+         this node"
     )]
     GtidsReset,
     #[error(
@@ -132,8 +144,8 @@ pub(crate) enum Reason {
     OlderGeneration,
     /// The primary with which this node was compared is away.
     #[error(
-        "quarantined since the last comparison with a primary: the log of this node says why; it is compared again as soon as \
-         there is a primary"
+        "quarantined since the last comparison with a primary: see this node's log for the reason; it is compared \
+         again as soon as there is a primary"
     )]
     Quarantined,
 
@@ -143,15 +155,15 @@ pub(crate) enum Reason {
          notify=true"
     )]
     NotAnnounced,
-    #[error("{0} is primary: there can be only one, set the meta attribute promoted-max=1")]
+    #[error("{0} is already primary, and only one primary is allowed: set the meta attribute promoted-max=1")]
     OtherPrimary(String),
-    #[error("{0}, the former primary, still answers and is writable: it was neither demoted nor fenced")]
+    #[error("{0}, the former primary, still responds and is writable: it was neither demoted nor fenced")]
     FormerPrimaryServes(String),
-    #[error("{} did not report what they have: this node may lack acknowledged transactions", .nodes.join(", "))]
+    #[error("{} did not report a GTID position: this node may lack committed transactions", .nodes.join(", "))]
     NoReport { nodes: Vec<String> },
-    #[error("{0} has more transactions than this node and is promoted instead; to prevent that: baton pause {0}")]
+    #[error("{0} has more transactions than this node and is promoted instead; to prevent that: baton standby {0}")]
     BetterSurvivor(String),
-    #[error("this node still executes what it received, up to {0}; the promotion follows by itself")]
+    #[error("this node is still applying its relay log, up to {0}; it is promoted automatically afterwards")]
     StillExecuting(Position),
     #[error("this node cannot reach {source_node}, which has transactions that it needs{how}")]
     NotConnected { source_node: String, how: String },
@@ -165,8 +177,8 @@ pub(crate) enum Reason {
         incomplete: Vec<String>,
     },
     #[error(
-        "this node and {node} diverged: {node} has up to {theirs}, this node has up to {ours}; decide which is right \
-         and rebuild the other, after stopping it with baton pause"
+        "this node and {node} diverged: {node} has up to {theirs}, this node has up to {ours}; decide which is \
+         correct and rebuild the other, after stopping it with baton standby"
     )]
     Diverged {
         node: String,
@@ -174,56 +186,59 @@ pub(crate) enum Reason {
         ours: Position,
     },
     #[error(
-        "this node lacks transactions that were written on it, and {0} has them: {0} must be promoted, as this node would skip \
-         them if it received them now"
+        "this node lacks transactions that originated on it, and {0} has them: {0} must be promoted, because this \
+         node would skip them if it received them now"
     )]
     CannotFetchOwn(String),
     #[error(
-        "somebody restored an old cluster configuration, of epoch {epoch}: this node took part in epoch {later}; put back the \
-         last value of the option baton-RESOURCE-epoch"
+        "the CIB was rolled back to epoch {epoch}: this node took part in epoch {later}; restore the latest value of \
+         the cluster option baton-RESOURCE-epoch"
     )]
     EpochReverted { epoch: u64, later: u64 },
     #[error(
-        "the cluster's configuration has no epoch, and this node took part in epoch {part}: put back the option \
-         baton-RESOURCE-epoch, or start the servers of all nodes, so that they can be compared; if one is lost for good: baton \
-         accept-loss"
+        "the CIB has no epoch, but this node took part in epoch {part}: restore the cluster option \
+         baton-RESOURCE-epoch, or start the servers on all nodes so that they can be compared; if one is permanently \
+         lost: baton accept-loss"
     )]
     EpochForgotten { part: u64 },
     /// The baseline may cover transactions that were not confirmed yet.
     #[error(
-        "start {node}, the primary of epoch {epoch}: this node lacks transactions up to {position}, which may have been \
-         confirmed"
+        "start {node}, the primary of epoch {epoch}: this node lacks transactions up to {position}, which may have \
+         been committed"
     )]
     OlderThanEpoch {
         epoch: u64,
         node: String,
         position: Position,
     },
-    #[error("{node} received transactions up to {lacking} that this node lacks, and does not execute them: {how}")]
+    #[error("{node} received transactions up to {lacking} that this node lacks, and is not applying them: {how}")]
     SurvivorStuck {
         node: String,
         lacking: Position,
         how: Box<Reason>,
     },
     #[error(
-        "received transactions up to {0} are not executed, and replication is stopped: starting it now would delete them from \
-         the relay log; start the last primary, or run baton accept-loss, which applies them"
+        "received transactions up to {0} are not applied, and replication is stopped: starting it now would delete \
+         them from the relay log; start the last primary, or run baton accept-loss, which applies them"
     )]
     StoppedWithBacklog(Position),
-    #[error("received transactions up to {0} were deleted before they were executed: somebody restarted replication")]
+    #[error(
+        "received transactions up to {0} were deleted before they were applied: replication was restarted outside the \
+         cluster"
+    )]
     BacklogDeleted(Position),
     #[error(
-        "start {node}, the primary of epoch {epoch}: this node may lack what it acknowledged, as its server or its replication \
-         was restarted since; if {node} is lost for good: baton accept-loss"
+        "start {node}, the primary of epoch {epoch}: this node may lack transactions that it acknowledged, because \
+         its server or replication has restarted since; if {node} is permanently lost: baton accept-loss"
     )]
     AckerIncomplete { epoch: u64, node: String },
     #[error(
-        "this node was the primary of epoch {epoch} and may have lost confirmed transactions: {how}; rebuild it from another \
-         node; if there is none: baton accept-loss"
+        "this node was the primary of epoch {epoch} and may have lost committed transactions: {how}; rebuild it from \
+         another node; if there is none: baton accept-loss"
     )]
     PrimaryIncomplete { epoch: u64, how: String },
     /// No fault of the server. It may be why nothing better is known of it.
-    #[error("Pacemaker's tools do not work: {how}{}", also.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default())]
+    #[error("cannot run Pacemaker's tools: {how}{}", also.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default())]
     Unasked { how: String, also: Option<Box<Reason>> },
     /// Nobody can be promoted, and an attempt to follow the last primary failed as well.
     #[error("{reason} (now: {how})")]
@@ -287,10 +302,10 @@ fn not_proven(epoch: u64, primary: &str, absent: &[String], incomplete: &[String
     let others: String = absent.iter().map(|node| format!(" or {node}")).collect();
     let lost = match incomplete {
         [] => String::new(),
-        nodes => format!(", as {} may have lost them", nodes.join(" and ")),
+        nodes => format!(", because {} may have lost them", nodes.join(" and ")),
     };
     format!(
-        "start {primary}{others}: transactions that were confirmed in epoch {epoch} may be only there{lost}; if that is lost for good: baton \
-         accept-loss"
+        "start {primary}{others}: transactions committed in epoch {epoch} may exist only there{lost}; if that data is \
+         permanently lost: baton accept-loss"
     )
 }

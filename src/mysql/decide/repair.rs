@@ -35,7 +35,7 @@ pub(crate) fn examine(server: &Server, record: &Record) -> Result<Option<Duplica
         return Err(Refusal::Rebuild("it is quarantined".to_owned()));
     }
     let Some(link) = server.link.as_ref().filter(|_| server.read_only) else {
-        return Err(Refusal::First("it is no replica".to_owned()));
+        return Err(Refusal::First("it is not a replica".to_owned()));
     };
     if let Some(reason) = written_here(server, link, record) {
         let reason = record.skipped.clone().map_or(reason, Reason::Skipped);
@@ -44,7 +44,7 @@ pub(crate) fn examine(server: &Server, record: &Record) -> Result<Option<Duplica
     match (link.applier, link.receiver, &link.applier_error) {
         (Thread::Stopped, Thread::Running | Thread::Connecting, Some(error)) if error.may_pass() => {
             Err(Refusal::First(format!(
-                "its agent starts the applier again and again, which could not go on: error {}: {}",
+                "its agent keeps restarting the applier, which fails with error {}: {}",
                 error.code, error.text
             )))
         }
@@ -114,10 +114,10 @@ fn duplicate(error: &ThreadError) -> Result<Duplicate, Refusal> {
     let text = error.text.as_str();
     let refuse = |why: &str| Err(Refusal::Rebuild(format!("{why}: error {}: {text}", error.code)));
     if error.code != DUPLICATE {
-        return refuse("the applier stopped, and not at a row that is there already");
+        return refuse("the applier stopped with an error other than a duplicate key");
     }
     if text.contains(" on query. ") {
-        return refuse("the primary logged a statement and not the row, which binlog_format=ROW prevents");
+        return refuse("the primary logged a statement instead of a row event (binlog_format=ROW prevents this)");
     }
     let read = || {
         let place = between(text, " event on table ", "; Duplicate entry '")?;
@@ -127,11 +127,11 @@ fn duplicate(error: &ThreadError) -> Result<Duplicate, Refusal> {
         Some((schema, table, key, index))
     };
     let Some((schema, table, key, index)) = read().filter(|_| text.contains("Could not execute Write_")) else {
-        return refuse("the error does not say clearly which row is in the way");
+        return refuse("the error does not identify the conflicting row");
     };
     // The row in the way has another primary key then, and the primary may have a row with that, too.
     if index != "PRIMARY" && index != format!("{table}.PRIMARY") {
-        return refuse("the row in the way is another one than the one that is to be inserted");
+        return refuse("the conflicting row is not the row being inserted");
     }
     Ok(Duplicate {
         schema: schema.to_owned(),

@@ -69,7 +69,7 @@ pub(crate) fn takeover(
         match node == candidate.node {
             true => Reason::PrimaryIncomplete {
                 epoch: number,
-                how: "its agent says so".to_owned(),
+                how: "reported by its agent".to_owned(),
             },
             false => Reason::AckerIncomplete { epoch: number, node },
         }

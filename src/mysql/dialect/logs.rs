@@ -38,7 +38,7 @@ impl Place {
         let rows = connection.rows("SHOW REPLICA STATUS")?;
         let is_ours = |row: &&Row| row.get(&["Channel_Name"]).unwrap_or("").is_empty();
         let status = rows.iter().find(is_ours);
-        let status = status.ok_or_else(|| Error::State("this server is no replica".to_owned()))?;
+        let status = status.ok_or_else(|| Error::State("this server is not a replica".to_owned()))?;
         let position = status.number(&["Relay_Log_Pos"])?;
         Place::read(connection, "relay", status.text(&["Relay_Log_File"])?, position)
     }

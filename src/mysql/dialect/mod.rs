@@ -77,7 +77,7 @@ impl Product {
         let version = parse(text).filter(|version| *version >= oldest);
         let version = version.ok_or_else(|| Error::NotInstalled {
             what: format!("a supported server (found \"{}\")", text.trim()),
-            hint: "baton works with MariaDB 10.5.9 and newer and MySQL 8.0.26 and newer".to_owned(),
+            hint: "baton requires MariaDB 10.5.9 or later, or MySQL 8.0.26 or later".to_owned(),
         })?;
         Ok(Product { family, version })
     }

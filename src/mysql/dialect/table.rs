@@ -103,13 +103,13 @@ impl Table {
             (key.is_empty(), "it has no primary key"),
             (
                 key.len() != parts.len() || has(&parts, "Sub_part", |_| true),
-                "its primary key has only parts of columns",
+                "its primary key uses column prefixes",
             ),
             (has(&rows, "Extra", is_generated), "it has generated columns"),
             (triggers.iter().any(fires), "a trigger would change more than the row"),
             (
                 has(&kinds, "kind", |kind| kind != "BASE TABLE"),
-                "it is no ordinary table",
+                "it is not a base table",
             ),
         ];
         Ok(Table {

@@ -27,7 +27,8 @@ const SPARE_DIRECTORY: &str = "/var/tmp/baton-clone-XXXXXX";
 /// A server that somebody else has started may lack the plugin.
 pub(super) fn obstacle(config: &Config, from: &str) -> Result<Option<String>> {
     let is_loaded = clone::is_loaded(&mut remote_connection(config, from, START)?)?;
-    Ok((!is_loaded).then(|| format!("The server of {from} runs without MySQL's clone plugin: baton restart {from}")))
+    Ok((!is_loaded)
+        .then(|| format!("The server on {from} is running without MySQL's clone plugin: baton restart {from}")))
 }
 
 /// `make_room` is called only after the plugin has checked privileges, TLS, versions and settings. The plugin has no dry run; the
@@ -104,7 +105,7 @@ fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progre
         }
         cloning
             .join()
-            .unwrap_or_else(|_| Err(Error::State("the copy ended too early".to_owned())))
+            .unwrap_or_else(|_| Err(Error::State("the copy is incomplete".to_owned())))
     });
     running.stop(Deadline::after(START));
     done
@@ -118,7 +119,7 @@ fn connect(socket: &Path) -> Result<Connection> {
         password: None,
         tls: None,
     };
-    Deadline::after(START).poll("the start of a server for the copy", STEP, || {
+    Deadline::after(START).poll("startup of a temporary server for the clone", STEP, || {
         Ok(Connection::open(&address, &login, LONGEST).ok())
     })
 }

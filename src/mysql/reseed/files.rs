@@ -109,9 +109,9 @@ pub(super) fn main(step: &str, datadir: &Path, keys: &[PathBuf]) -> Result<()> {
             .and_then(|()| begin(datadir))
             .and_then(|()| std::fs::write(own.join(LEAVING), "")),
         AWAIT => Ok(()),
-        _ => return Err(Error::State("unknown step of a copy".to_owned())),
+        _ => return Err(Error::State("unknown step in the copy protocol".to_owned())),
     };
-    done.map_err(|error| Error::file("cannot arrange the data", datadir, error))
+    done.map_err(|error| Error::file("cannot move the data files", datadir, error))
 }
 
 fn keep(datadir: &Path, keys: &[PathBuf]) -> std::io::Result<()> {
@@ -271,7 +271,7 @@ pub(super) fn immovable(config: &Config) -> Result<Option<PathBuf>> {
         }
         Ok(None)
     };
-    look().map_err(|error| Error::file("cannot look at", datadir, error))
+    look().map_err(|error| Error::file("cannot inspect", datadir, error))
 }
 
 /// # Errors
@@ -281,7 +281,7 @@ pub(crate) fn check_whole(datadir: &Path) -> Result<()> {
     let is_there = |name: &&str| own.join(name).symlink_metadata().is_ok();
     match [LEAVING, ARRIVING].iter().any(is_there) {
         true => Err(Error::State(
-            "this node does not have all of its data yet: `baton rebuild` gets them".to_owned(),
+            "the data directory of this node is incomplete: run `baton rebuild` to copy the data again".to_owned(),
         )),
         false => Ok(()),
     }

@@ -51,7 +51,7 @@ pub(super) fn main(context: &Context, node: &str) -> Result<()> {
     let Some((_, request)) = requests.find(|(asking, _)| asking == node) else {
         return Ok(());
     };
-    log::info(&format!("{node} gets a copy of this node's data"));
+    log::info(&format!("sending a copy of this node's data to {node}"));
     let fingerprint = Fingerprint::parse("the request's certificate", &request.fingerprint)?;
     let mut stream = meeting::connect(&config.address_of(node), fingerprint, SILENCE)?;
     let proof = proof(&config, &request.fingerprint)?.finalize().into_bytes();
@@ -65,7 +65,7 @@ pub(super) fn main(context: &Context, node: &str) -> Result<()> {
     stream
         .flush()
         .map_err(|error| Error::os(format!("sending to {node}"), error))?;
-    log::info(&format!("{node} has its copy"));
+    log::info(&format!("finished sending the copy to {node}"));
     Ok(())
 }
 

@@ -59,7 +59,8 @@ fn proof(config: &Config, fingerprint: &str) -> Result<Hmac<Sha256>> {
     let password = config.replication.credentials.login()?.password;
     let password = password.ok_or_else(|| {
         Error::State(
-            "the replication account has no password, by which nodes know each other when they copy data".to_owned(),
+            "the replication account has no password, which nodes need to authenticate each other when they copy data"
+                .to_owned(),
         )
     })?;
     let mac = Hmac::new_from_slice(password.reveal().as_bytes());
@@ -121,8 +122,8 @@ pub(crate) fn is_whole(resource: &Resource, own_name: &str) -> bool {
 pub(crate) fn obstacle(resource: &Resource, own_name: &str) -> Result<Option<String>> {
     let (_, config) = config::of(resource, own_name, LONGEST)?;
     if let Some(name) = files::immovable(&config)? {
-        let why = "it is a file system of its own, or belongs to another account than the server's";
-        return Ok(Some(format!("{} cannot be put aside: {why}", name.display())));
+        let why = "it is a mount point, or is not owned by the server's user";
+        return Ok(Some(format!("cannot move {} aside: {why}", name.display())));
     }
     // A server that is down cannot be asked.
     let Ok(mut connection) = connect::local_connection(&config, ASK) else {
@@ -137,7 +138,7 @@ pub(crate) fn obstacle(resource: &Resource, own_name: &str) -> Result<Option<Str
         (path.starts_with('/') && !Path::new(path).starts_with(&config.datadir)).then(|| path.to_owned())
     };
     let elsewhere = ["data_dir", "log_dir", "undo_dir"].into_iter().find_map(elsewhere);
-    Ok(elsewhere.map(|path| format!("a part of InnoDB's files is in {path}, and would not be replaced")))
+    Ok(elsewhere.map(|path| format!("some InnoDB files are in {path} and would not be replaced")))
 }
 
 /// What keeps the server of `from` from sending its data.
@@ -172,13 +173,13 @@ pub(crate) fn replace(
         quarantined: false,
         cure,
     };
-    let begun = format!("gets its data anew from {from}, or was interrupted at that");
+    let begun = format!("is being rebuilt from {from}, or the rebuild was interrupted");
     say(&context, &config, Some(condition(begun, Some(Cure::Rebuild))));
     let copied = fetch(&context, &config, from, old, call, tell);
     let failure = copied.as_ref().err().map(|error| {
         // A server with its old data can be started as it was.
         let cure = files::check_whole(&config.datadir).is_err().then_some(Cure::Rebuild);
-        condition(format!("has no copy of the data of {from}: {error}"), cure)
+        condition(format!("could not copy the data from {from}: {error}"), cure)
     });
     say(&context, &config, failure);
     copied
@@ -188,7 +189,9 @@ pub(crate) fn replace(
 fn say(context: &Context, config: &Config, condition: Option<Condition>) {
     let told = Host::open(context, config, None).and_then(|host| host.publish_condition(condition.as_ref()));
     if let Err(error) = told {
-        log::warning(&format!("the other nodes do not learn of the copy: {error}"));
+        log::warning(&format!(
+            "cannot publish the state of the rebuild to the other nodes: {error}"
+        ));
     }
 }
 
@@ -273,7 +276,7 @@ fn make_room(config: &Config, from: &str, old: OldData, needed: u64) -> Result<(
         };
         let (needed, available, datadir) = (needed >> 20, available >> 20, datadir.display());
         return Err(Error::State(format!(
-            "{from} has {needed} MB, and {datadir} has room for {available} MB: {hint}"
+            "the data on {from} needs {needed} MB, but {datadir} has only {available} MB available: {hint}"
         )));
     }
     if old == OldData::Discard {
@@ -294,7 +297,7 @@ fn refuse_empty(tables: &[Table]) -> Result<()> {
     match names.is_empty() {
         true => Ok(()),
         false => Err(Error::State(format!(
-            "MySQL does not copy the rows of {}: on the primary, ALTER TABLE ... ENGINE=InnoDB",
+            "MySQL does not clone the rows of {}: on the primary, run ALTER TABLE ... ENGINE=InnoDB",
             names.join(", ")
         ))),
     }

@@ -53,8 +53,10 @@ pub(super) fn take(
     let (mut stream, total) = stream?;
     // The old data may go for it: not before something comes.
     if !stream.fill_buf().is_ok_and(|bytes| !bytes.is_empty()) {
-        let text =
-            format!("{from} could not begin its copy: `grep copy /var/log/pacemaker/pacemaker.log` there says why");
+        let text = format!(
+            "donor {from} could not start the copy: for the reason, run `grep copy \
+                 /var/log/pacemaker/pacemaker.log` there"
+        );
         return Err(Error::State(text));
     }
     make_room(total)?;
@@ -69,7 +71,8 @@ pub(super) fn take(
     if let Some(how) = counted.broken {
         let megabytes = counted.progress.done / 1_000_000;
         return Err(Error::State(format!(
-            "the copy from {from} broke off after {megabytes} MB ({how}): its server, its machine or the network has failed"
+            "the copy from {from} was interrupted after {megabytes} MB ({how}): the donor's server, its host or the \
+             network failed"
         )));
     }
     unpacked?;
@@ -106,8 +109,8 @@ fn accept(
         }
     }
     Err(Error::State(format!(
-        "{from} did not begin to send: its log says why (`grep copy /var/log/pacemaker/pacemaker.log`), or a firewall \
-         between the nodes closes port {PORT}"
+        "donor {from} did not start sending: check its log (`grep copy /var/log/pacemaker/pacemaker.log`), and that \
+         no firewall between the nodes blocks port {PORT}"
     )))
 }
 

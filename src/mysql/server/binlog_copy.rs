@@ -29,8 +29,8 @@ pub(crate) fn copy_tail(directory: &Path, record: &Record) -> Result<()> {
         copy(log, &place)?;
     }
     log::warning(&format!(
-        "crash recovery may remove transactions that were not confirmed: {} has a copy of the binary log, which mariadb-binlog \
-         prints",
+        "crash recovery may remove uncommitted transactions: a copy of the binary log is in {}; read it with \
+         mariadb-binlog",
         place.display()
     ));
     remove_old(&archive)

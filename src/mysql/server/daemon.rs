@@ -62,7 +62,7 @@ pub(crate) fn find(datadir: &Path) -> Result<Liveness> {
 /// The server that owns the data directory. Waits for a dying one: the kernel frees the memory of a killed server before its
 /// locks, which takes long for a large one.
 pub(crate) fn find_living(datadir: &Path, deadline: Deadline) -> Result<Liveness> {
-    let settled = deadline.poll("the end of a dying server", Duration::from_millis(5), || {
+    let settled = deadline.poll("the exit of a terminating server", Duration::from_millis(5), || {
         let found = find(datadir)?;
         let dying = matches!(&found, Liveness::Running(server) if !server.is_alive());
         Ok((!dying).then_some(found))
@@ -84,7 +84,7 @@ pub(crate) fn binary(config: &Config) -> Result<PathBuf> {
             .binary
             .clone()
             .unwrap_or_else(|| "a MariaDB or MySQL server".to_owned()),
-        hint: "set parameter binary to the absolute path of the server program (not of mysqld_safe)".to_owned(),
+        hint: "set parameter binary to the absolute path of the server binary (not of mysqld_safe)".to_owned(),
     })
 }
 
@@ -106,7 +106,7 @@ pub(crate) fn product(binary: &Path, deadline: Deadline) -> Result<Product> {
 pub(crate) fn account(config: &Config) -> Result<Account> {
     let missing = |what: String| Error::NotInstalled {
         what,
-        hint: "create it, or set the parameter to an account of this node".to_owned(),
+        hint: "create it, or set the parameter to one that exists on this node".to_owned(),
     };
     let account = passwd::account(&config.user)?.ok_or_else(|| missing(format!("user \"{}\"", config.user)))?;
     let gid = passwd::group(&config.group)?.ok_or_else(|| missing(format!("group \"{}\"", config.group)))?;
@@ -120,9 +120,9 @@ pub(crate) fn check_datadir(config: &Config, account: &Account) -> Result<()> {
     let meta = std::fs::metadata(datadir).map_err(|error| match error.kind() {
         ErrorKind::NotFound => Error::NotInstalled {
             what: format!("data directory {}", datadir.display()),
-            hint: "initialise it with mariadb-install-db or mysqld --initialize, or set parameter datadir".to_owned(),
+            hint: "initialize it with mariadb-install-db or mysqld --initialize, or set parameter datadir".to_owned(),
         },
-        _ => Error::file("cannot look at the data directory", datadir, error),
+        _ => Error::file("cannot inspect the data directory", datadir, error),
     })?;
     let needed = if meta.uid() == account.uid {
         0o700
@@ -137,7 +137,7 @@ pub(crate) fn check_datadir(config: &Config, account: &Account) -> Result<()> {
     Err(Error::NoPermission {
         what: format!("user {} in data directory {}", account.name, datadir.display()),
         hint: format!(
-            "it has mode {:04o} and owner {}:{}; the server must be able to read, write and enter it",
+            "it has mode {:04o} and owner {}:{}; the server needs read, write and execute permission",
             meta.mode() & 0o7777,
             meta.uid(),
             meta.gid()
@@ -291,8 +291,8 @@ fn server_of(datadir: &Path) -> Result<Option<Process>> {
     }
     let program = holder.program().unwrap_or_default();
     Err(Error::State(format!(
-        "files in {} are locked by process {}, {}, which is no database server and was left alone: find out who put them \
-         there",
+        "files in {} are locked by process {}, {}, which is not a database server and was left running: find out why \
+         it uses them",
         datadir.display(),
         holder.pid,
         program.display()
@@ -310,7 +310,7 @@ pub(crate) fn stop(datadir: &Path, deadline: Deadline) -> Result<()> {
         }
         await_service(&server, patience);
         server.signal(Signal::SIGTERM)?;
-        let gone = patience.poll("the end of the server", Duration::from_millis(20), || {
+        let gone = patience.poll("shutdown of the server", Duration::from_millis(20), || {
             is_gone(datadir, &server)
         });
         match gone {
@@ -347,11 +347,11 @@ pub(crate) fn kill(datadir: &Path, deadline: Deadline) -> Result<()> {
 
 fn kill_one(datadir: &Path, server: &Process, deadline: Deadline) -> Result<()> {
     server.signal(Signal::SIGKILL)?;
-    let what = "the end of the killed server";
+    let what = "the exit of the killed server";
     let gone = |deadline: Deadline| deadline.poll(what, Duration::from_millis(5), || is_gone(datadir, server));
     match gone(deadline.within(UNINTERRUPTIBLE)) {
         Err(Error::Timeout { .. }) if server.is_uninterruptible() => Err(Error::State(format!(
-            "server process {} was killed and does not end: it waits for a disk that does not answer",
+            "server process {} was killed but does not exit: it is blocked on an unresponsive disk",
             server.pid
         ))),
         Err(Error::Timeout { .. }) => gone(deadline),

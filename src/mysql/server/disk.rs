@@ -25,7 +25,7 @@ pub(crate) fn room(config: &Config, server: &Server) -> Disk {
     let places = [Some(config.datadir.as_path()), binlogs];
     let full = places.into_iter().flatten().find_map(|place| {
         let free = files::free_space(place).ok()?;
-        (free < LEAST_FREE).then(|| format!("{} has {} MiB left", place.display(), free >> 20))
+        (free < LEAST_FREE).then(|| format!("{} has {} MiB free", place.display(), free >> 20))
     });
     full.map_or(Disk::Fine, Disk::Full)
 }
@@ -47,7 +47,7 @@ pub(crate) fn probe(config: &Config, limit: Duration) -> Result<Disk> {
         }
         // Somebody holds a lock, or all connections. That says nothing about the disk.
         Err(error @ (Error::Sql { .. } | Error::TooManyConnections(_))) => {
-            log::debug(&format!("the disk was not tested: {error}"));
+            log::debug(&format!("cannot test the disk: {error}"));
             Ok(Disk::Fine)
         }
         Err(error) => Err(error),

@@ -21,10 +21,10 @@ use crate::sys::files;
 const LONGEST_PERSISTED: u64 = 1024 * 1024;
 /// How often the server is looked at.
 const STEP: Duration = Duration::from_millis(20);
-const ENDED: &str = "the server ended during its start";
+const ENDED: &str = "the server exited during startup";
 /// Seen with MariaDB 11.8.9: now and then, InnoDB fails an assertion in each recovery from the same crash. The advice comes first,
 /// since Pacemaker keeps 128 characters.
-const CRASHED: &str = "the server crashed during its start; if it does so again: baton rebuild";
+const CRASHED: &str = "the server crashed during startup; if it does so again: baton rebuild";
 
 /// Refuses a configuration or a host on which a start would fail.
 pub(crate) fn check_host(context: &Context, config: &Config) -> Result<()> {
@@ -43,7 +43,7 @@ pub(crate) fn check_host(context: &Context, config: &Config) -> Result<()> {
         return Err(Error::parameter(
             "promoted-max",
             &most.to_string(),
-            "there can be only one primary: 1",
+            "must be 1, because only one primary is allowed",
         ));
     }
     daemon::binary(config)?;
@@ -60,7 +60,7 @@ pub(crate) fn launch(context: &Context, config: &Config, recovery: Recovery) -> 
         // with the primary decides.
         (Err(error @ Error::State(_)), Recovery::Truncate) if nothing_runs(config)? => {
             log::warning(&format!(
-                "the server cannot remove its unconfirmed transactions ({error}): starting it with them"
+                "the server cannot remove its uncommitted transactions ({error}): starting it without removing them"
             ));
             start(context, config, Recovery::Commit)
         }
@@ -80,13 +80,14 @@ fn possible(context: &Context, config: &Config, recovery: Recovery) -> Result<Re
     let product = daemon::product(&daemon::binary(config)?, context.deadline)?;
     if !product.can_truncate() {
         log::warning(
-            "this server version cannot remove unconfirmed transactions from its binary log: the node may be quarantined",
+            "this server version cannot remove uncommitted transactions from its binary log: the node may be \
+             quarantined",
         );
         return Ok(Recovery::Commit);
     }
     log::warning(
-        "this node was primary when it crashed, and another was promoted since: crash recovery removes transactions that were \
-         not confirmed",
+        "this node crashed as primary, and another node has since been promoted: crash recovery removes its \
+         uncommitted transactions",
     );
     Ok(Recovery::Truncate)
 }
@@ -120,7 +121,7 @@ fn persisted_in(datadir: &Path) -> Result<Vec<&'static str>> {
     let read = files::open_regular(&path).and_then(|file| file.take(LONGEST_PERSISTED).read_to_end(&mut contents));
     match read {
         Ok(length) if length as u64 == LONGEST_PERSISTED => Err(Error::State(format!(
-            "{} is longer than all variables of a server take: remove it",
+            "{} is too large to be a valid file of persisted variables: remove it",
             path.display()
         ))),
         Ok(_) => persisted::found(&contents).map_err(|error| {
@@ -185,7 +186,7 @@ pub(crate) fn await_ready(context: &Context, config: &Config) -> Result<Server> 
 fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Child>) -> Result<Server> {
     let deadline = context.deadline;
     deadline.poll(
-        "the server's readiness (it may be recovering from a crash)",
+        "completion of server startup (crash recovery may be running)",
         STEP,
         || {
             if let Some(child) = child.as_deref_mut() {
@@ -202,11 +203,12 @@ fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Child>)
                 Seen::Running(_, Answer::Server(server)) => Ok(Some(*server)),
                 Seen::Running(_, Answer::Silent(_)) => Ok(None),
                 Seen::Running(_, Answer::Refused(how)) => Err(Error::State(format!(
-                    "the server runs but refuses the agent: {how}; check parameters admin_user and admin_password_file"
+                    "the server is running but refuses the agent's connection: {how}; check parameters admin_user and \
+                     admin_password_file"
                 ))),
                 Seen::Absent if child.is_some() => Ok(None),
                 Seen::Absent => Err(Error::State(format!(
-                    "the server that was found running has ended; {}",
+                    "the server that was already running has exited; {}",
                     daemon::log_tail(config)
                 ))),
             }

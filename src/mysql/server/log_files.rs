@@ -12,7 +12,7 @@ use crate::sys::clock;
 pub(crate) fn list(base: &Path) -> Result<Vec<PathBuf>> {
     let (Some(directory), Some(stem)) = (base.parent(), base.file_name()) else {
         return Err(Error::State(
-            "this node's record does not say where the binary logs are".to_owned(),
+            "this node's state record does not contain the location of the binary logs".to_owned(),
         ));
     };
     let mut found = entries(directory)?;
@@ -62,7 +62,7 @@ fn number(path: &Path) -> Option<u64> {
 }
 
 pub(super) fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
-    let failed = |error| Error::file("cannot look into", directory, error);
+    let failed = |error| Error::file("cannot list", directory, error);
     let entries = std::fs::read_dir(directory).map_err(failed)?;
     entries.map(|entry| Ok(entry.map_err(failed)?.path())).collect()
 }

@@ -48,7 +48,7 @@ pub(crate) fn remote(config: &Config, node: &str, limit: Duration) -> Result<Ser
     connect::remote(config, node, limit)
         .and_then(|mut database| database.observe_as_peer())
         .during(format!(
-            "asking the server of {node} as {}",
+            "querying the server on {node} as {}",
             config.replication.credentials.user
         ))
 }

@@ -53,6 +53,6 @@ fn difference(given: &[String], wanted: &[String]) -> Option<String> {
     let missing = wanted.iter().find(|setting| !given.contains(setting));
     let over = given.iter().find(|setting| !wanted.contains(setting));
     missing
-        .map(|setting| format!("without {setting}, which the resource has"))
-        .or(over.map(|setting| format!("with {setting}, which the resource has no more")))
+        .map(|setting| format!("without {setting}, which the resource now specifies"))
+        .or(over.map(|setting| format!("with {setting}, which the resource no longer specifies")))
 }

@@ -32,7 +32,9 @@ pub(crate) fn take(datadir: &Path, instance: &str) -> Result<Lock> {
     let lock = Lock::try_take(&file(datadir, "lock"))?;
     let lock = lock.ok_or_else(|| {
         let datadir = datadir.display();
-        Error::State(format!("another action works on {datadir}: wait for its end"))
+        Error::State(format!(
+            "another action is in progress on {datadir}: wait for it to finish"
+        ))
     })?;
     files::replace(&file(datadir, "owner"), instance.as_bytes())?;
     Ok(lock)

@@ -35,7 +35,7 @@ pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<()> 
         }
     }
     if !closing.is_finished() {
-        return Err(deadline.timeout("the end of all writes (SET GLOBAL read_only=ON)"));
+        return Err(deadline.timeout("completion of running writes (SET GLOBAL read_only=ON)"));
     }
     match closing.join() {
         Ok(result) => result.during("making the server read-only"),

@@ -65,7 +65,7 @@ impl Salvage<'_> {
         while let Some(error) = self.drain()? {
             if error.may_pass() {
                 return Err(Error::State(format!(
-                    "the applier stopped at error {}, which is retried: {}",
+                    "the applier stopped with error {}, retrying: {}",
                     error.code, error.text
                 )));
             }
@@ -87,7 +87,7 @@ impl Salvage<'_> {
     fn drain(&mut self) -> Result<Option<ThreadError>> {
         self.database.start_applier()?;
         let mut quiet = Deadline::after(IDLE);
-        self.deadline.poll("the end of the relay log", STEP, || {
+        self.deadline.poll("applying the rest of the relay log", STEP, || {
             if let Some(link) = self.database.observe()?.link
                 && link.applier == Thread::Stopped
             {

@@ -29,7 +29,7 @@ pub(crate) fn aborting_workers(config: &Config, stop: impl FnOnce() -> Result<()
         scope.spawn(move || {
             while stopping.recv_timeout(WORKERS) == Err(RecvTimeoutError::Timeout) {
                 if let Err(error) = connect::local(config, WORKERS).and_then(|mut database| database.abort_workers()) {
-                    log::debug(&format!("the applier's workers are not aborted: {error}"));
+                    log::debug(&format!("cannot abort the applier's workers: {error}"));
                 }
             }
         });
@@ -58,13 +58,13 @@ pub(crate) fn stop(
 fn abort_attempts(server: Process, port: u16, stopping: &Receiver<()>) {
     let mut attempts = match Attempts::of(server, port) {
         Ok(attempts) => attempts,
-        Err(error) => return log::debug(&format!("attempts to connect are not aborted: {error}")),
+        Err(error) => return log::debug(&format!("cannot abort the receiver's connection attempts: {error}")),
     };
     while stopping.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
         match attempts.abort_known() {
             Ok(0) => {}
-            Ok(_) => log::debug("aborted the receiver's attempt to connect to a source that does not answer"),
-            Err(error) => return log::debug(&format!("attempts to connect are not aborted: {error}")),
+            Ok(_) => log::debug("aborted the receiver's attempt to connect to an unresponsive source"),
+            Err(error) => return log::debug(&format!("cannot abort the receiver's connection attempts: {error}")),
         }
     }
 }

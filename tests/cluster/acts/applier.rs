@@ -30,7 +30,7 @@ const CLASH: [Step; 2] = [
 ];
 const NO_CLASH: Step = Sql(Replica, NO_ROW_OF_ITS_OWN);
 pub(super) const FORGET_CLASH: Step = Sql(Successor, both("DELETE FROM app.writes WHERE writer = 4000000000"));
-const CANNOT_APPLY: Words = both("the replica cannot apply: error 1062");
+const CANNOT_APPLY: Words = both("the replica cannot apply a transaction: error 1062");
 const YELLOW: &str = "crm_mon --one-shot | grep YELLOW";
 
 const HARDLY_PATIENT: Words = Words {
@@ -117,7 +117,7 @@ pub(super) const ACTS: &[Act] = &[
             ),
             Expect(Prints(
                 Replica,
-                "grep --count 'starting the applier again, which stopped at error 1205' /var/log/syslog",
+                "grep --count 'restarting the applier, which stopped with error 1205' /var/log/syslog",
                 &[both("exit status 0")],
             )),
             Leave,

@@ -101,12 +101,17 @@ pub(super) const ACTS: &[Act] = &[
     },
     Act {
         name: "baton-pause",
-        story: "the primary's node is paused for an upgrade, and resumed",
+        story: "the primary's node is put in standby for an upgrade, and taken out of it",
         bound: 5,
         script: &[
             Shell(Primary, ASKED),
-            Baton(Replica, "pause {primary} --yes"),
+            Baton(Replica, "standby {primary} --yes"),
             Expect(NewPrimary),
+            Expect(Prints(
+                Replica,
+                "baton pause {primary} --yes",
+                &[both("{primary} is already in standby")],
+            )),
             Shell(Primary, both("touch /tmp/answer")),
             Expect(Prints(Primary, "cat /tmp/asked", &[both("has changed meanwhile")])),
             Expect(Prints(
@@ -115,7 +120,12 @@ pub(super) const ACTS: &[Act] = &[
                 &[both("{primary}: paused baton resume {primary}")],
             )),
             In(Family::MariaDb, &[Shell(Primary, OF_AN_OLD_VERSION)]),
-            Baton(Replica, "resume {primary}"),
+            Baton(Replica, "unstandby {primary}"),
+            Expect(Prints(
+                Replica,
+                "baton resume {primary}",
+                &[both("{primary} is not in standby"), both("exit status 0")],
+            )),
             In(
                 Family::MariaDb,
                 &[Expect(Prints(Primary, IS_UPGRADED, &[both("exit status 0")]))],
@@ -134,7 +144,7 @@ pub(super) const ACTS: &[Act] = &[
                 Replica,
                 "timeout 2.5 baton status",
                 &[
-                    both("without --max-connections=222, which the resource has"),
+                    both("without --max-connections=222, which the resource now specifies"),
                     both("baton restart {primary}"),
                     both("baton restart {replica}"),
                 ],
@@ -183,7 +193,7 @@ pub(super) const OF_A_PAIR: Act = Act {
         Expect(Prints(
             Replica,
             "baton accept-loss --lost {replica}",
-            &[both("{replica} has all up to"), both("Nothing was changed")],
+            &[both("{replica} has everything up to"), both("Nothing was changed")],
         )),
         Measure,
         Baton(Replica, "accept-loss --lost {primary}"),

@@ -51,7 +51,7 @@ pub(super) const ACTS: &[Act] = &[
             Expect(Prints(
                 Primary,
                 "baton doctor",
-                &[both("Nothing is wrong."), both("exit status 0")],
+                &[both("No problems found."), both("exit status 0")],
             )),
             Cluster("crm_attribute --name no-quorum-policy --update ignore"),
             Shell(Primary, ENABLE_UNIT),
@@ -66,9 +66,9 @@ pub(super) const ACTS: &[Act] = &[
                 "baton doctor",
                 &[
                     both("no-quorum-policy=ignore"),
-                    both("starts a server at boot behind the cluster's back"),
+                    both("starts a database server at boot, outside the cluster's control"),
                     both("is also configured in /etc/network/interfaces, line 1"),
-                    both("{primary}: a crash of the machine may lose confirmed transactions"),
+                    both("{primary}: a host crash may lose committed transactions"),
                     both("ALTER TABLE `app`.`old` ENGINE=InnoDB"),
                     both("exit status 2"),
                 ],
@@ -80,7 +80,7 @@ pub(super) const ACTS: &[Act] = &[
             Expect(Prints(
                 Primary,
                 "baton doctor",
-                &[both("Nothing is wrong."), both("exit status 0")],
+                &[both("No problems found."), both("exit status 0")],
             )),
         ],
     },

@@ -32,7 +32,7 @@ const fn rebuild_says(words: &'static [Words]) -> Step {
     Expect(Prints(Replica, "cat /tmp/rebuild", words))
 }
 
-const HAS_FAILED: Step = rebuild_says(&[both("its old data are as they were"), both("ended with 2")]);
+const HAS_FAILED: Step = rebuild_says(&[both("its previous data is unchanged"), both("ended with 2")]);
 const IS_PAUSED: Step = Expect(Prints(Primary, "baton status", &[both("{replica}: paused")]));
 const REBUILD: Step = Baton(Replica, "rebuild {replica} --yes");
 
@@ -99,7 +99,7 @@ pub(super) const ACTS: &[Act] = &[
                 "baton rebuild {replica} --from {primary} --yes --discard-old",
                 &[
                     Words {
-                        mariadb: "could not begin its copy",
+                        mariadb: "could not start the copy",
                         mysql: "BACKUP_ADMIN",
                     },
                     both("exit status 2"),
@@ -134,7 +134,7 @@ pub(super) const LARGE: Act = Act {
         // MySQL connects again, and goes on.
         rebuild_until!("arrived 300M", "ss --kill --tcp '( sport = 4444 or dport = 3306 )'"),
         rebuild_says(&[Words {
-            mariadb: "broke off after",
+            mariadb: "was interrupted after",
             mysql: "ended with 0",
         }]),
         // All has arrived: MariaDB makes it consistent, MySQL starts on it once.
@@ -143,7 +143,7 @@ pub(super) const LARGE: Act = Act {
             "pkill -KILL --exact baton"
         ),
         IS_PAUSED,
-        rebuild_until!("grep 'starts its server' /tmp/rebuild", "pkill -KILL --exact baton"),
+        rebuild_until!("grep 'Starting the server' /tmp/rebuild", "pkill -KILL --exact baton"),
         Expect(Whole),
         rebuild_until!("arrived 300M"),
         Hit(Replica, PowerOff),

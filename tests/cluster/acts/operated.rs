@@ -52,7 +52,7 @@ pub(super) const ACTS: &[Act] = &[
         bound: 3,
         script: &[
             Sql(Replica, both("STOP REPLICA SQL_THREAD")),
-            Expect(Says(Replica, both("stopped by hand"))),
+            Expect(Says(Replica, both("stopped manually"))),
             Sql(Replica, both("START REPLICA SQL_THREAD")),
             Write(3),
             Cluster("crm_attribute --name maintenance-mode --update true"),

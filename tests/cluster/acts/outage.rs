@@ -29,7 +29,7 @@ pub(super) const ACTS: &[Act] = &[
             In(
                 Family::MariaDb,
                 &[
-                    Expect(Says(Sibling, both("may be only there"))),
+                    Expect(Says(Sibling, both("may exist only there"))),
                     Expect(Prints(
                         Sibling,
                         "timeout 2.5 baton explain",

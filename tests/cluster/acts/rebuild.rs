@@ -31,7 +31,7 @@ pub(super) const ACTS: &[Act] = &[
                 Primary,
                 "baton status",
                 &[
-                    both("{replica}: paused: gets its data anew"),
+                    both("{replica}: paused: is being rebuilt"),
                     both("baton rebuild {replica}"),
                     both("exit status 1"),
                 ],
@@ -67,7 +67,10 @@ pub(super) const ACTS: &[Act] = &[
                     Expect(Prints(
                         Replica,
                         "baton rebuild {replica} --yes",
-                        &[both("not copy the rows of app.options (MyISAM)"), both("exit status 2")],
+                        &[
+                            both("not clone the rows of app.options (MyISAM)"),
+                            both("exit status 2"),
+                        ],
                     )),
                     Sql(Primary, both("ALTER TABLE app.options ENGINE=InnoDB")),
                     // Its clone plugin demands the same where the data go.

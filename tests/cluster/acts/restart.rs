@@ -18,7 +18,7 @@ pub(super) const ACTS: &[Act] = &[
                 Primary,
                 both("SET GLOBAL innodb_flush_log_at_trx_commit = 0; SET GLOBAL sync_binlog = 0"),
             ),
-            Expect(Says(Primary, both("a crash of the machine may lose"))),
+            Expect(Says(Primary, both("a host crash may lose"))),
             Hit(Primary, Kill),
             Expect(NewPrimary),
         ],

@@ -18,7 +18,7 @@ pub(super) const ACTS: &[Act] = &[Act {
         ),
         Expect(Shows(
             Replica,
-            both("without replication_ssl=true, which the resource has"),
+            both("without replication_ssl=true, which the resource now specifies"),
             1,
         )),
         RESTART_DATABASE,

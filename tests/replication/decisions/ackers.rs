@@ -22,7 +22,7 @@ fn ackers_that_stop_are_given_up_one_by_one_and_admitted_again(lab: &Lab) {
     lab.transition().stop(&[N2]).carry_out();
     assert_eq!(listed(lab), of(&[], 0));
     lab.write(N1, 102);
-    lab.monitor(N1).warns(8, &["on this node alone"]);
+    lab.monitor(N1).warns(8, &["falls back to asynchronous"]);
     lab.transition().start(&[N2]).carry_out();
     await_list(lab, &["n2"], 1);
     lab.monitor(N1).expect(8);
@@ -40,7 +40,7 @@ fn an_acker_that_is_only_silent_is_not_given_up_and_commits_wait(lab: &Lab) {
     lab.server(N1).await_unacknowledged_commit();
     // The primary learns of a lost connection only when it sends.
     eventually("a primary that knows it", SOON, || lab.monitor(N1).said().map(drop));
-    lab.monitor(N1).warns(8, &["no replica acknowledges"]);
+    lab.monitor(N1).warns(8, &["no semi-sync replica is connected"]);
     assert_eq!(listed(lab), of(&["n2"], 1));
     assert!(!commit.is_finished());
     // Its node is fenced.
@@ -57,7 +57,7 @@ fn a_primary_that_ran_alone_has_no_successor_until_it_is_back(lab: &Lab) {
     lab.transition().demote(N1).stop(&[N1]).carry_out();
     lab.transition().start(&[N2, N3]).carry_out();
     let refused = lab.transition().promote(N3).report_positions().try_promote().expect(1);
-    refused.says(&["start n1: transactions that were confirmed in epoch 1 may be only there"]);
+    refused.says(&["start n1: transactions committed in epoch 1 may exist only there"]);
     lab.transition().start(&[N1]).carry_out();
     lab.transition().promote(N3).carry_out();
     assert!(lab.same_rows(&[N3, N1, N2]).contains_key(&104), "fetched from n1");
@@ -72,7 +72,7 @@ fn a_bounded_loss_promotes_and_records_what_is_not_proven(lab: &Lab) {
     }
     lab.transition().demote(N3).stop(&[N2, N3]).carry_out();
     let refused = lab.transition().promote(N1).report_positions().try_promote().expect(1);
-    refused.says(&["may be only there"]);
+    refused.says(&["may exist only there"]);
     lab.loss.set("bounded");
     lab.transition().promote(N1).carry_out();
     for part in [r#""proven":false"#, "not proven (start n3 or n2: "] {

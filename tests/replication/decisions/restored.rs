@@ -15,15 +15,20 @@ fn the_last_primary_with_the_data_of_a_backup_is_not_promoted() {
     lab.transition().demote(N1).stop(&[N1, N2]).carry_out();
     backup.restore();
     lab.transition().start(&[N1, N3]).carry_out();
-    lab.monitor(N1)
-        .warns(0, &["was the primary of epoch 2", "it has no record of that"]);
+    lab.monitor(N1).warns(
+        0,
+        &[
+            "was the primary of epoch 2",
+            "its state record does not contain that epoch",
+        ],
+    );
     assert_eq!(lab.score(N1), None);
     let transition = lab.transition().promote(N1).close();
     transition
         .report_positions()
         .try_promote()
         .expect(1)
-        .says(&["it has no record of that"]);
+        .says(&["its state record does not contain that epoch"]);
 }
 
 /// What it wrote itself it would skip when it receives it, unless it acknowledges (MariaDB).
@@ -43,6 +48,6 @@ fn without_semi_synchronous_replication_a_former_primary_that_lacks_its_own_tran
     lab.replication.set("async");
     lab.transition().start(&[N1]).carry_out();
     lab.monitor(N1)
-        .warns(0, &["quarantined", "lacks transactions that were written on it"]);
+        .warns(0, &["quarantined", "lacks transactions that originated on it"]);
     assert!(lab.is_detached(N1));
 }

@@ -40,7 +40,7 @@ fn refused_because_of_n3(lab: &Lab) {
     transition.report_positions();
     let position = lab.position(N3).unwrap();
     assert!(position.contains("no-answer"), "{position}");
-    transition.try_promote().expect(1).says(&["may be only there"]);
+    transition.try_promote().expect(1).says(&["may exist only there"]);
     assert!(lab.server(N2).read_only());
 }
 
@@ -100,7 +100,7 @@ fn a_former_primary_that_still_serves_forbids_a_promotion() {
     transition
         .try_promote()
         .expect(1)
-        .says(&["n1, the former primary", "still answers and is writable"]);
+        .says(&["n1, the former primary", "still responds and is writable"]);
     assert!(lab.server(N2).read_only());
     lab.await_follows(N2, N1);
     lab.write(N1, 9);

@@ -132,14 +132,14 @@ impl Replica {
         let table = Table::read(&mut connection, &duplicate.schema, &duplicate.table)?;
         if let Some(obstacle) = table.obstacle {
             let why = format!(
-                "no single row of {}.{} can be replaced: {obstacle}",
+                "cannot replace individual rows of {}.{}: {obstacle}",
                 duplicate.schema, duplicate.table
             );
             return Ok(Err(Refusal::Rebuild(why)));
         }
         let place = Place::of_applier(&mut connection)?;
         let Some(logged) = logged::inserted(&self.config, family, &place, &table, &duplicate.key)? else {
-            let why = "the relay log does not show clearly which row the primary inserted";
+            let why = "cannot tell from the relay log which row the primary inserted";
             return Ok(Err(Refusal::Rebuild(why.to_owned())));
         };
         let key = table.key_of(&logged).unwrap_or_default();
@@ -226,7 +226,7 @@ impl Replica {
         let address = source(&self.observe()?).unwrap_or_default();
         let primary = observe::remote(&self.config, &self.config.node_at(&address), ASK);
         let goal = primary.or_else(|_| self.observe())?.gtids;
-        Deadline::after(CATCH_UP).poll("the execution of what came meanwhile", STEP, || {
+        Deadline::after(CATCH_UP).poll("catching up with the primary", STEP, || {
             let server = self.observe()?;
             let works = server.link.as_ref().is_some_and(|link| link.applier != Thread::Stopped);
             let goes_on = works && source(&server).as_ref() == Some(&address);

@@ -26,7 +26,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
         // Pacemaker also demotes a primary that crashed.
         Seen::Absent => return Ok(Outcome::SUCCESS),
         Seen::Running(_, Answer::Silent(how) | Answer::Refused(how)) => {
-            return kill(resource, &format!("the server cannot be made read-only ({how})"));
+            return kill(resource, &format!("cannot make the server read-only ({how})"));
         }
         Seen::Running(_, Answer::Server(server)) => {
             // A record that cannot be read must not keep a primary writable.
@@ -38,7 +38,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
             if let Disk::Full(place) = &server.disk {
                 return kill(
                     resource,
-                    &format!("the disk is full ({place}), so running commits cannot end"),
+                    &format!("the disk is full ({place}), so commits in progress cannot finish"),
                 );
             }
         }
@@ -50,7 +50,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
 }
 
 fn kill(resource: &Resource<'_>, reason: &str) -> Result<Outcome> {
-    log::error(&format!("{reason}: killing it"));
+    log::error(&format!("{reason}: killing the server"));
     log::phase("kill server", || resource.server.kill())?;
     Ok(Outcome::SUCCESS)
 }
@@ -60,7 +60,7 @@ fn look(resource: &Resource<'_>) -> Result<Seen> {
     match resource.server.liveness()? {
         Liveness::Absent => Ok(Seen::Absent),
         Liveness::Running(process) if process.is_frozen() => {
-            let how = format!("process {} is stopped by {}", process.pid, Signal::SIGSTOP);
+            let how = format!("process {} is suspended by {}", process.pid, Signal::SIGSTOP);
             Ok(Seen::Running(process, Answer::Silent(how)))
         }
         Liveness::Running(process) => {
@@ -92,14 +92,12 @@ pub(crate) fn close(resource: &Resource<'_>) -> Result<()> {
     let mut database = resource.server.connect()?;
     let server = database.observe()?;
     if !server.fully_read_only {
-        return Err(Error::State(
-            "read_only is off although it was just switched on".to_owned(),
-        ));
+        return Err(Error::State("read_only is still OFF after setting it to ON".to_owned()));
     }
     if server.semi_sync.waiting > 0 {
         let waiting = server.semi_sync.waiting;
         return Err(Error::State(format!(
-            "{waiting} sessions still wait for an acknowledgement"
+            "{waiting} sessions are still waiting for a semi-sync acknowledgement"
         )));
     }
     database.end_sessions(&[])?;
@@ -114,9 +112,9 @@ fn report_prepared(database: &mut dyn Database) {
     match database.prepared_transactions() {
         Ok(0) => {}
         Ok(prepared) => log::warning(&format!(
-            "{prepared} prepared transactions (XA RECOVER) are left behind: commit or roll them back on the new primary"
+            "{prepared} prepared transactions (XA RECOVER) remain: commit or roll them back on the new primary"
         )),
-        Err(error) => log::warning(&format!("cannot look for prepared transactions: {error}")),
+        Err(error) => log::warning(&format!("cannot check for prepared transactions: {error}")),
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
         at_work(resource, &record, seen)
     }?;
     if gave_up && let Err(error) = resume_applier(resource) {
-        log::warning(&format!("the applier remains stopped: {error}"));
+        log::warning(&format!("cannot restart the applier: {error}"));
     }
     if let Some(server) = server {
         resource.server.report_backlog(server);
@@ -69,7 +69,7 @@ fn probe(resource: &Resource<'_>, record: &Record, seen: &Seen) -> Result<Outcom
         && let Score::Set(score) = verdict.score
         && let Err(error) = resource.cluster.set_score(Some(score))
     {
-        log::warning(&format!("cannot give this primary its promotion score back: {error}"));
+        log::warning(&format!("cannot restore this primary's promotion score: {error}"));
     }
     // Pacemaker remembers the result of a probe until the next one: what is wrong just now would outlive its cause.
     Ok(match verdict.works() {
@@ -105,7 +105,7 @@ fn resume_applier(resource: &Resource<'_>) -> Result<()> {
         return Ok(());
     };
     log::warning(&format!(
-        "starting the applier again, which stopped at error {}: {}",
+        "restarting the applier, which stopped with error {}: {}",
         error.code, error.text
     ));
     resource.server.connect()?.start_applier()
@@ -257,7 +257,7 @@ fn check_acknowledgements(resource: &Resource<'_>, record: &Record, seen: Seen) 
         Ok(Checked::Settled) => return Ok((seen, None)),
         Ok(Checked::Superseded(epoch)) => return Ok((seen, Some(*epoch))),
         Ok(Checked::Updated) => {}
-        Err(error) => log::warning(&format!("the list of ackers remains as it is: {error}")),
+        Err(error) => log::warning(&format!("cannot update the list of semi-sync replicas: {error}")),
     }
     // The server may have changed, or hang by now. Without time for another look, the first one counts.
     if resource.context.deadline.remaining() < resource.config.hang_timeout {

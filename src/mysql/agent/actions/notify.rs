@@ -56,7 +56,7 @@ fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedP
     let server = match seen {
         Seen::Absent => return Ok((ReportedPosition::NoServer, 0)),
         Seen::Running(_, Answer::Refused(how) | Answer::Silent(how)) => {
-            log::warning(&format!("this node cannot report what it has: {how}"));
+            log::warning(&format!("this node cannot report its GTID position: {how}"));
             return Ok((ReportedPosition::NoAnswer, 0));
         }
         Seen::Running(_, Answer::Server(_)) if is_distrusted => return Ok((ReportedPosition::Quarantined, 0)),
@@ -81,7 +81,9 @@ fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedP
     let position = match incomplete {
         None => ReportedPosition::Complete(gtids),
         Some(reason) => {
-            log::warning(&format!("this node's position proves nothing: {reason}"));
+            log::warning(&format!(
+                "this node's position cannot be used to verify a promotion: {reason}"
+            ));
             ReportedPosition::Incomplete(gtids)
         }
     };
@@ -127,7 +129,7 @@ fn after_promotion(resource: &Resource<'_>) {
     match followed {
         Ok(None) => {}
         Ok(Some(reason)) => log::error(&reason.to_string()),
-        Err(error) => log::warning(&format!("cannot follow {primary} yet: {error}")),
+        Err(error) => log::warning(&format!("cannot replicate from {primary} yet: {error}")),
     }
 }
 

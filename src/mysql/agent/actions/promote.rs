@@ -105,7 +105,7 @@ fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candi
             }
             Promotion::Fetch { from, lacking } => {
                 log::info(&format!(
-                    "{from} has transactions up to {lacking} that are missing here: fetching them"
+                    "{from} has transactions up to {lacking} that this node lacks: fetching them"
                 ));
                 let fetched = fetch(resource, database, server.clone(), candidacy, &from, &lacking);
                 fetched.during(format!("fetching from {from}"))?;
@@ -122,7 +122,7 @@ fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candi
                 // A backup, or somebody who reads. A demotion or a stop would not wait for them either.
                 (Reason::ApplierBlocked(_), None) => {
                     log::warning(&format!(
-                        "{reason}: ending all sessions, as this node is needed as primary"
+                        "{reason}: closing all sessions, because this node is needed as primary"
                     ));
                     // Readers may come back whatever became of that: this node may stay a replica.
                     let ended = database.end_sessions(&[]);
@@ -201,8 +201,8 @@ fn stop_replication(
         return Ok(server);
     }
     Err(Error::State(format!(
-        "transactions up to {pending} arrived while this node was being promoted: its former source still sends; the relay \
-         log is kept"
+        "transactions up to {pending} arrived while this node was being promoted: its former source is still sending; \
+         the relay log is kept"
     )))
 }
 
@@ -231,7 +231,7 @@ fn open(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candid
     if resource.config.event_scheduler
         && let Err(error) = database.run_events(true)
     {
-        log::error(&format!("this primary runs no events: {error}"));
+        log::error(&format!("cannot enable the event scheduler on this primary: {error}"));
     }
     verify(&database.observe()?, required)
 }
@@ -282,7 +282,7 @@ fn declare(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
         epoch.number, epoch.position, epoch.evidence
     ));
     let stored = resource.cluster.store_epoch(epoch);
-    stored.during("writing the epoch to the cluster")
+    stored.during("writing the epoch to the CIB")
 }
 
 fn verify(server: &Server, required: usize) -> Result<()> {
@@ -291,8 +291,8 @@ fn verify(server: &Server, required: usize) -> Result<()> {
         return Ok(());
     }
     Err(Error::State(format!(
-        "the server is not the primary that it should be: read_only={}, replicates={}, commits wait for {waits} \
-         acknowledgements, should be {required}",
+        "the server is not in the state expected of a primary: read_only={}, replicates={}, commits wait for {waits} \
+         acknowledgements, expected {required}",
         server.read_only,
         server.link.is_some()
     )))

@@ -8,7 +8,7 @@ use crate::ocf::{Outcome, log};
 /// Never fails: that would restart the server. The next monitor reports what is wrong with a parameter.
 pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     if let Err(error) = switch_events(resource) {
-        log::error(&format!("the event scheduler remains as it was: {error}"));
+        log::error(&format!("cannot change the event scheduler setting: {error}"));
     }
     Ok(Outcome::SUCCESS)
 }

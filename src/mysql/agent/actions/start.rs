@@ -20,7 +20,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     let own_name = resource.cluster.own_name();
     let server = match resource.server.liveness()? {
         Liveness::Running(_) => {
-            log::info("a server runs already on this data directory: taking it over");
+            log::info("a server is already running on this data directory: adopting it");
             log::phase("server ready", || resource.server.await_ready())?
         }
         Liveness::Absent => {
@@ -38,7 +38,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
         log::warning(&error.to_string());
     }
     match &epoch {
-        Err(error) => log::warning(&format!("replication is not started yet: {error}")),
+        Err(error) => log::warning(&format!("cannot start replication yet: {error}")),
         Ok(_) if resource.is_clustered() => attach(resource, known),
         Ok(_) => open_without_cluster(resource, &record)?,
     }
@@ -55,7 +55,7 @@ fn record_of_data(resource: &Resource<'_>) -> Result<Record> {
     let datadir = resource.config.datadir.display();
     if record.datadir_id.is_empty() && found.is_empty() && resource.is_clustered() {
         return Err(Error::State(format!(
-            "{datadir} has no data: `baton rebuild` copies those of another node"
+            "{datadir} contains no data: run `baton rebuild` to copy it from another node"
         )));
     }
     if record.datadir_id.is_empty() || datadir::is_same(&record.datadir_id, &found) {
@@ -63,10 +63,13 @@ fn record_of_data(resource: &Resource<'_>) -> Result<Record> {
     }
     if found.is_empty() {
         return Err(Error::State(format!(
-            "{datadir} had data when the server ran last, and has none: mount its file system, or `baton rebuild`"
+            "{datadir} had data at the last start but has none: mount its file system, or run `baton \
+             rebuild`"
         )));
     }
-    log::warning("somebody replaced the data since the server ran last: this node's record is not about them");
+    log::warning(
+        "the data directory was replaced since the server last ran: this node's state record no longer applies",
+    );
     let record = record.of_other_data(found);
     resource.store.store_record(&record)?;
     Ok(record)
@@ -81,14 +84,14 @@ fn before_launch(
     epoch: &Result<Option<Epoch>>,
 ) -> Result<Recovery> {
     let copied = match recovery {
-        Recovery::Truncate => log::phase("copy the binary log's end", || resource.server.copy_binlog_tail(record)),
+        Recovery::Truncate => log::phase("back up binary log", || resource.server.copy_binlog_tail(record)),
         Recovery::Commit => Ok(()),
     };
     let recovery = match copied {
         Ok(()) => recovery,
         Err(error) => {
             log::error(&format!(
-                "nothing is removed from the binary log, as it cannot be copied: {error}"
+                "cannot back up the binary log, so it will not be truncated: {error}"
             ));
             Recovery::Commit
         }
@@ -129,7 +132,7 @@ fn make_replica(resource: &Resource<'_>, server: &Server) -> Result<()> {
     let after = database.observe()?;
     if !after.fully_read_only || after.semi_sync.source_enabled {
         return Err(Error::State(
-            "the server did not stay read-only after its start".to_owned(),
+            "the server did not stay read-only after startup".to_owned(),
         ));
     }
     record_replica(resource, after)
@@ -149,11 +152,11 @@ fn attach(resource: &Resource<'_>, epoch: Option<&Epoch>) {
                 .observe()
                 .and_then(|server| acknowledge::check(resource, &server));
             if let Err(error) = checked {
-                log::warning(&format!("this replica does not ask to acknowledge yet: {error}"));
+                log::warning(&format!("cannot request to become a semi-sync replica yet: {error}"));
             }
         }
         Ok(Some(reason)) => log::warning(&reason.to_string()),
-        Err(error) => log::warning(&format!("cannot follow {primary} yet: {error}")),
+        Err(error) => log::warning(&format!("cannot replicate from {primary} yet: {error}")),
     }
 }
 
@@ -161,7 +164,7 @@ fn attach(resource: &Resource<'_>, epoch: Option<&Epoch>) {
 fn open_without_cluster(resource: &Resource<'_>, record: &Record) -> Result<()> {
     let server = resource.observe()?;
     if record.last_opened() > 0 || server.link.is_some() {
-        log::warning("this server took part in replication: it stays read-only until it is promoted");
+        log::warning("this server has been part of a replication cluster: it stays read-only until it is promoted");
         return Ok(());
     }
     resource.server.connect()?.enable_writes()

@@ -24,7 +24,7 @@ pub(crate) fn run(context: &Context) -> Result<Outcome> {
     if !datadir.is_absolute() {
         let shown = datadir.display();
         return Err(Error::State(format!(
-            "datadir=\"{shown}\" is not an absolute path: cannot prove that it is stopped"
+            "datadir=\"{shown}\" is not an absolute path: cannot verify that the server is stopped"
         )));
     }
     if let Liveness::Running(server) = daemon::find(datadir)? {
@@ -37,7 +37,7 @@ pub(crate) fn run(context: &Context) -> Result<Outcome> {
         // What Pacemaker thinks of this node must not keep the server running, so this comes last.
         let withdrawn = Cluster::open(context).and_then(|cluster| withdraw(context, &cluster));
         if let Err(error) = withdrawn {
-            log::warning(&format!("cannot withdraw this node's score: {error}"));
+            log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
         }
     }
     if let Err(error) = owner::release(datadir) {
@@ -49,17 +49,20 @@ pub(crate) fn run(context: &Context) -> Result<Outcome> {
 /// Lets a replica execute what it received, and ends what would delay the shutdown. The server is stopped whatever fails here.
 fn prepare(context: &Context) {
     if context.promotable
-        && let Err(error) = log::phase("execute what was received", || complete(context))
+        && let Err(error) = log::phase("apply relay log", || complete(context))
     {
         log::warning(&format!(
-            "this node may be unable to prove that it has everything, if the primary fails as well: {error}"
+            "if the primary also fails, this node may be unable to prove that it has every committed transaction: \
+             {error}"
         ));
     }
     let prepared = Config::from(context)
         .and_then(|config| connect::local(&config, ANSWER.min(context.deadline.remaining() / 4)))
         .and_then(|mut database| database.prepare_shutdown());
     if let Err(error) = prepared {
-        log::debug(&format!("sessions and replication end with the server: {error}"));
+        log::debug(&format!(
+            "cannot close sessions and stop replication before the shutdown: {error}"
+        ));
     }
 }
 

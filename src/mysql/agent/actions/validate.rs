@@ -22,7 +22,9 @@ pub(crate) fn run(context: &Context, config: &Config) -> Result<Outcome> {
         Seen::Running(_, Answer::Server(server)) => check_server(config, *server),
         Seen::Running(_, Answer::Refused(how)) => Ok(Outcome::because(
             OcfCode::ErrPermission,
-            format!("the server refuses the agent: {how}; check parameters admin_user and admin_password_file"),
+            format!(
+                "the server refuses the agent's connection: {how}; check parameters admin_user and admin_password_file"
+            ),
         )),
         Seen::Running(_, Answer::Silent(_)) | Seen::Absent => Ok(Outcome::SUCCESS),
     }

@@ -113,7 +113,9 @@ impl Host<'_> {
         }
         if received_reused_gtids(earlier, now) {
             let (from, to) = (&earlier.last_received, &now.last_received);
-            return self.note_skipped(&format!("the GTIDs from its source went back from '{from}' to '{to}'"));
+            return self.note_skipped(&format!(
+                "the GTIDs received from its source went back from '{from}' to '{to}'"
+            ));
         }
         // A receiver acknowledges and discards events with its own server ID. The IDs are only compared when it connects.
         if server.skips_own_transactions && earlier.server_id != now.server_id {
@@ -153,7 +155,9 @@ impl Host<'_> {
             // An applier that stood still got past none of the newer ones.
             Err(_) if earlier.executed.reaches(&clean.resume_position()) => Vec::new(),
             Err(error) => {
-                return self.note_skipped(&format!("the applier may have got past an errant transaction; {error}"));
+                return self.note_skipped(&format!(
+                    "the applier may have skipped a transaction because of an errant GTID; {error}"
+                ));
             }
         };
         let own = server.own_transactions();
@@ -161,7 +165,7 @@ impl Host<'_> {
             .into_iter()
             .chain(logged.iter().map(|it| &it.gtid));
         match passed_errant(gtids, &clean, server.server_id) {
-            Some(gtid) => self.note_skipped(&format!("the applier got past the errant transaction {gtid}")),
+            Some(gtid) => self.note_skipped(&format!("the applier moved past the errant transaction {gtid}")),
             None => Ok(()),
         }
     }

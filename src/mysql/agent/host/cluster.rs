@@ -141,7 +141,7 @@ impl ClusterState for Host<'_> {
 
     fn report_position(&self, report: &PositionReport) -> Result<()> {
         let text = json(&versioned(report))?;
-        log::info(&format!("reporting {text}"));
+        log::info(&format!("publishing {text}"));
         self.tell(|cluster| cluster.set_private(&self.fact("position"), &text))
     }
 

@@ -29,7 +29,7 @@ impl Host<'_> {
 
     pub(crate) fn lock(&self, guarded: Guarded) -> Result<Lock> {
         let deadline = self.context.deadline.within(PATIENCE);
-        deadline.poll("the end of a promotion or repair on this node", STEP, || {
+        deadline.poll("completion of another promotion or repair on this node", STEP, || {
             self.try_lock(guarded)
         })
     }

@@ -95,10 +95,10 @@ pub(crate) fn restore_epoch(resource: &Resource<'_>, record: &Record) -> Result<
 
 fn write_back(resource: &Resource<'_>, own: &Epoch) -> Result<()> {
     log::warning(&format!(
-        "the cluster's configuration lacks the last change of this primary: writing epoch {} again",
+        "the CIB lacks this primary's last change: rewriting epoch {}",
         own.number
     ));
-    resource.cluster.store_epoch(own).during("writing back the epoch")
+    resource.cluster.store_epoch(own).during("rewriting the epoch")
 }
 
 /// Makes one change; returns whether there may be more to do.
@@ -150,19 +150,21 @@ fn step(
         ListStep::WaitFor(fewer) if fewer < server.semi_sync.waits_for() => {
             // The other side of a broken link may have quorum too, and must not decide by the old list.
             if !resource.cluster.is_replicated(own)? {
-                log::warning("commits go on waiting: no other node has the new list of ackers yet");
+                log::warning("commits keep waiting: no other node has the new list of semi-sync replicas yet");
                 return Ok(false);
             }
             if fewer > 0 {
                 database.enable_semi_sync(fewer)?;
             } else {
-                log::warning("commits wait for no replica: what is confirmed from now on is on this node alone");
+                log::warning("falling back to asynchronous replication: new commits may exist only on this node");
                 database.disable_semi_sync()?;
                 findings.stalled = false;
             }
         }
         ListStep::WaitFor(acknowledgements) => {
-            log::info(&format!("commits wait for {acknowledgements} acknowledgements"));
+            log::info(&format!(
+                "commits now wait for {acknowledgements} semi-sync acknowledgements"
+            ));
             database.enable_semi_sync(acknowledgements)?;
         }
     }
@@ -191,7 +193,7 @@ fn behind(resource: &Resource<'_>, epoch: &Epoch, position: &Position) -> usize 
 fn write(resource: &Resource<'_>, record: &Record, epoch: Epoch, unacknowledged: u64) -> Result<()> {
     let names: Vec<&str> = epoch.ackers.keys().map(String::as_str).collect();
     log::info(&format!(
-        "each transaction after {} is confirmed once {} of these replicas received it: {}",
+        "each transaction after {} commits once {} of these replicas have received it: {}",
         epoch.baseline,
         epoch.required,
         names.join(", ")
@@ -204,7 +206,7 @@ fn write(resource: &Resource<'_>, record: &Record, epoch: Epoch, unacknowledged:
     resource
         .cluster
         .store_epoch(&epoch)
-        .during("writing the list of ackers to the cluster")
+        .during("writing the list of semi-sync replicas to the CIB")
 }
 
 /// Whether commits wait for acknowledgements that will not come: because they have waited too long, or because enough ackers
@@ -226,7 +228,7 @@ fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> Result
         return Ok(false);
     }
     if lasts >= resource.config.alone_after {
-        log::warning(&format!("commits have waited for {} s", lasts.as_secs()));
+        log::warning(&format!("commits have been blocked for {} s", lasts.as_secs()));
         return Ok(true);
     }
     if few {
@@ -238,7 +240,9 @@ fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> Result
     });
     let lost = received.count() >= waits;
     if lost {
-        log::warning("commits wait for acknowledgements that were lost with a connection: ending the wait");
+        log::warning(
+            "commits are waiting for acknowledgements that were lost when a connection closed: releasing them",
+        );
     }
     Ok(lost)
 }

@@ -65,7 +65,7 @@ fn start(resource: &Resource<'_>, server: &Server, epoch: &Epoch, number: u64) -
     let relay_log = Some(relay_log_of(resource, server)?);
     resource.remember(|record| record.acker.begin(number, epoch.number, relay_log))?;
     switch(resource, resource.server.connect()?.as_mut(), true)?;
-    log::info(&format!("this replica acknowledges from now on, as number {number}"));
+    log::info(&format!("this node is now a semi-sync replica (registration {number})"));
     publish(resource, Request::Number(number))?;
     // The receiver is a new one. If somebody stopped the applier before the next monitor, nothing would show that the relay log is
     // still the same.
@@ -83,10 +83,10 @@ fn stop(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
     let record = resource.store.record()?;
     if server.semi_sync.replica_acknowledges {
         // Its applier is stopped: a restart of the receiver would delete what it received.
-        log::warning("this replica acknowledges until it connects to its source again");
+        log::warning("this node remains a semi-sync replica until it reconnects to its source");
         return publish(resource, Request::Number(record.acker.number));
     }
-    log::info("this replica no longer acknowledges, until it is listed again");
+    log::info("this node is no longer a semi-sync replica, until the primary lists it again");
     let next = record.acker.next(resource.listed_number(Some(epoch)));
     publish(
         resource,
@@ -149,7 +149,7 @@ pub(crate) fn complete(resource: &Resource<'_>) -> Result<()> {
     let limit = BACKLOG.min(resource.context.deadline.remaining() / 4);
     let mut database = resource.server.connect()?;
     let mut next_check = Deadline::after(Duration::ZERO);
-    let server = resource.wait("the end of the relay log", limit, || {
+    let server = resource.wait("applying the rest of the relay log", limit, || {
         let server = database.observe()?;
         let is_done = server.gtids.pending().is_empty();
         if !is_done && next_check.expired() {

@@ -119,7 +119,7 @@ fn defer_for_long_transaction(resource: &Resource<'_>, server: &Server, primary:
         resource.server.stop_receiver()?;
     }
     Err(Error::State(
-        "the applier finishes a long transaction first, which a change of source would roll back".to_owned(),
+        "waiting for the applier to finish a long transaction, which changing the source would roll back".to_owned(),
     ))
 }
 
@@ -132,7 +132,7 @@ fn serving(resource: &Resource<'_>, primary: &str) -> Result<Server> {
     let server = resource.cluster.ask(primary, limit)?;
     if server.read_only {
         return Err(Error::State(format!(
-            "{primary} is read-only: it does not serve as primary"
+            "{primary} is read-only: it is not acting as primary"
         )));
     }
     Ok(server)
@@ -147,7 +147,9 @@ fn adopt_backup_position(resource: &Resource<'_>, record: &Record, server: Serve
     let Some((position, file)) = noted.filter(|(position, _)| !server.gtids.covers(position)) else {
         return Ok(server);
     };
-    log::info(&format!("the data are a copy with position {position}, as {file} says"));
+    log::info(&format!(
+        "the data is a copy taken at position {position}, according to {file}"
+    ));
     let mut database = resource.server.connect()?;
     database.adopt_position(&position)?;
     database.observe()
@@ -200,7 +202,8 @@ fn await_number(
         acknowledge::request_number(resource, epoch)?;
     }
     Err(Error::State(format!(
-        "this former primary lacks transactions of its own: it follows as soon as {primary} has listed it as an acker"
+        "this former primary lacks transactions that originated on it: it starts replicating once {primary} lists it \
+         as a semi-sync replica"
     )))
 }
 
@@ -232,7 +235,7 @@ fn execute_received(resource: &Resource<'_>, database: &mut dyn Database, server
     if !applies || server.gtids.pending().is_empty() {
         return Ok(server);
     }
-    let executed = resource.wait("the end of the relay log", BACKLOG, || {
+    let executed = resource.wait("applying the rest of the relay log", BACKLOG, || {
         let server = database.observe()?;
         Ok(server.gtids.pending().is_empty().then_some(server))
     });

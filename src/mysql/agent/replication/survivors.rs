@@ -126,7 +126,7 @@ fn collect_reports(
     let ended = epoch.map_or(0, |epoch| epoch.number);
     let mut reports = Vec::new();
     // Pacemaker before 2.1.6 cannot wait until an attribute has arrived, so a report may still be on its way.
-    let arrived = resource.wait("the reports of all survivors", REPORTS, || {
+    let arrived = resource.wait("a position report from every surviving node", REPORTS, || {
         reports = resource.cluster.positions(ended)?;
         let reported = |node: &&String| reports.iter().any(|(name, _)| name == *node);
         let silent: Vec<String> = survivors.iter().filter(|node| !reported(node)).cloned().collect();

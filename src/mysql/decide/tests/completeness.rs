@@ -79,7 +79,7 @@ fn a_primary_is_judged_by_how_its_epoch_began() {
         judged(&elsewhere, "0-1-5")
             .unwrap()
             .to_string()
-            .contains("no record of that")
+            .contains("does not contain that epoch")
     );
     let unopened = Record {
         opening: 3,

@@ -345,5 +345,5 @@ fn a_mistake_in_a_parameter_is_told_of_a_server_that_works_and_has_no_other_trou
         }),
         ..server()
     };
-    assert!(told(&seen(stopped)).unwrap().contains("stopped by hand"));
+    assert!(told(&seen(stopped)).unwrap().contains("stopped manually"));
 }

@@ -56,17 +56,23 @@ fn an_error_that_can_be_read_in_two_ways_names_no_row() {
         ("500", "1; Duplicate entry '2".to_owned()),
         ("500", "1 event on table shop.orders".to_owned()),
     ] {
-        needs_copy(&stopped(1062, &MARIADB.replace(part, &chosen)), "does not say clearly");
+        needs_copy(
+            &stopped(1062, &MARIADB.replace(part, &chosen)),
+            "does not identify the conflicting row",
+        );
     }
     needs_copy(
         &stopped(1062, "Error 'Duplicate entry' on query"),
-        "does not say clearly",
+        "does not identify the conflicting row",
     );
 }
 
 #[test]
 fn what_is_more_than_one_row_needs_a_new_copy() {
-    needs_copy(&stopped(1062, &MARIADB.replace("'PRIMARY'", "'email'")), "another one");
+    needs_copy(
+        &stopped(1062, &MARIADB.replace("'PRIMARY'", "'email'")),
+        "not the row being inserted",
+    );
     needs_copy(&stopped(1032, "Can't find record in 't'"), "1032");
     let mut written = stopped(1062, MARIADB);
     written.gtids = gtids("0-2-5", "0-1-4", "0-1-5");
@@ -74,7 +80,9 @@ fn what_is_more_than_one_row_needs_a_new_copy() {
         own_transactions: Some(list("")),
         ..Record::default()
     };
-    assert!(matches!(examine(&written, &record), Err(Refusal::Rebuild(why)) if why.contains("somebody wrote")));
+    assert!(
+        matches!(examine(&written, &record), Err(Refusal::Rebuild(why)) if why.contains("has errant transactions"))
+    );
 }
 
 #[test]

@@ -153,7 +153,7 @@ impl MySql {
             return Ok(());
         }
         end_each(&mut self.connection, COORDINATOR, &[])?;
-        let ended = Deadline::after(ROLLBACK).poll("the applier's end", ROLLBACK_STEP, || {
+        let ended = Deadline::after(ROLLBACK).poll("stopping the applier", ROLLBACK_STEP, || {
             Ok(self.connection.rows(COORDINATOR)?.is_empty().then_some(()))
         });
         match ended {
@@ -255,7 +255,7 @@ impl Database for MySql {
         });
         match stopped {
             Err(Error::Sql { code: APPLIER_BUSY, .. }) => Err(Error::Timeout {
-                waiting_for: "the end of the applier, which rolls back part of a transaction,".to_owned(),
+                waiting_for: "stopping the applier (it is rolling back part of a transaction)".to_owned(),
                 after: STOP_PATIENCE,
             }),
             other => other,
