@@ -83,7 +83,7 @@ fn explain(
     if let Some(condition) = member.and_then(|member| member.condition.as_ref()) {
         sentences.push(format!("Its agent says: {}.", condition.reason));
         if primary.is_none() && overview.has_diverged(&row.node) {
-            next.push(format!("baton pause {}", row.node));
+            next.push(format!("baton standby {}", row.node));
         } else if primary.is_some() || condition.cure != Some(Cure::Rebuild) {
             next.extend(condition.cure.map(|cure| cure_command(cure, &row.node)));
         }
@@ -139,7 +139,7 @@ fn in_words(row: &Row) -> String {
     match row.role {
         "primary" => format!("{node} is primary."),
         "quarantined" => format!("{node} is quarantined: it serves nobody and is not promoted."),
-        "paused" => format!("{node} is paused: its server is stopped until `baton resume {node}`."),
+        "paused" => format!("{node} is paused: its server is stopped until `baton unstandby {node}`."),
         "waits" => format!("{node} follows no primary."),
         "off" => format!("{node} is off, or Pacemaker does not run there."),
         "lost" => format!("{node} is lost, and must be proven off before anything goes on."),

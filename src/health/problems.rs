@@ -116,7 +116,7 @@ fn paused(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<
         if let Some(condition) = overview.member(&node.name).and_then(|member| member.condition.as_ref()) {
             let next = match condition.cure {
                 Some(cure) => cure_command(cure, &node.name),
-                None => format!("baton resume {}", node.name),
+                None => format!("baton unstandby {}", node.name),
             };
             return Some(Problem::on(
                 &node.name,
@@ -125,7 +125,7 @@ fn paused(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<
             ));
         }
         let next = match context.nodes().contains(&node.name) {
-            true => format!("baton resume {}", node.name),
+            true => format!("baton unstandby {}", node.name),
             false => format!("crm_attribute --node {} --name standby --delete", node.name),
         };
         return Some(Problem::on(&node.name, "paused", Some(next)));
@@ -182,7 +182,7 @@ fn server(context: &ClusterContext, status: &Status, overview: &Overview, name: 
 /// The command for a cluster without a primary, where it differs: a rebuild has no source then.
 fn toward_a_primary(overview: &Overview, node: &str) -> Option<String> {
     if overview.has_diverged(node) {
-        return Some(format!("baton pause {node}"));
+        return Some(format!("baton standby {node}"));
     }
     let cure = overview.member(node)?.condition.as_ref()?.cure;
     let waits = overview.waiting_for_consent().iter().any(|(name, _)| *name == node);

@@ -53,7 +53,7 @@ impl Drill {
     }
 
     pub(super) fn commands(&self) -> Vec<String> {
-        let fencing = ["baton pause", "stonith_admin --reboot", "baton resume"].into_iter();
+        let fencing = ["baton standby", "stonith_admin --reboot", "baton unstandby"].into_iter();
         let away = fencing.filter(|_| self.fences).chain(["baton switchover"]);
         let away = away.map(|command| format!("{command} {}", self.replica));
         away.chain([format!("baton switchover {}", self.primary)]).collect()
@@ -88,7 +88,7 @@ impl Drill {
     fn fence(&self, context: &mut ClusterContext) -> Result<()> {
         let node = &self.replica;
         output::say(&format!(
-            "{node} is paused first. If this is interrupted: baton resume {node}"
+            "{node} is paused first. If this is interrupted: baton unstandby {node}"
         ));
         // Then no commit waits for it.
         standby::pause_now(context, node)?;
@@ -105,7 +105,7 @@ impl Drill {
             "{node} was off after {}, and boots.",
             seconds(began.elapsed())
         ));
-        let back = format!("the boot of {node} (switch it on, then: baton resume {node})");
+        let back = format!("the boot of {node} (switch it on, then: baton unstandby {node})");
         Deadline::after(BOOT).poll(&back, STEP, || {
             let status = context.refresh().and_then(|()| context.status().cloned());
             Ok(status
@@ -113,7 +113,7 @@ impl Drill {
                 .and_then(|status| status.node(node)?.is_ready().then_some(())))
         })?;
         output::say(&format!("{node} is back after {}.", seconds(began.elapsed())));
-        succeeded(standby::resume(context, node)?, &format!("baton resume {node}"))
+        succeeded(standby::resume(context, node)?, &format!("baton unstandby {node}"))
     }
 }
 

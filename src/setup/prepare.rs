@@ -32,7 +32,7 @@ const HANDOVER_UNIT: &str = include_str!("../../packaging/baton-handover.service
 const SERVER_UNITS: [&str; 2] = ["mariadb.service", "mysql.service"];
 /// systemctl refuses, and refers to the unit's status, which begins with the description.
 const REFUSAL: &str = "# Written by `baton setup`.\n[Unit]\n\
-                       Description=The cluster runs this server: baton status, baton restart, baton pause\n\
+                       Description=The cluster runs this server: baton status, baton restart, baton standby\n\
                        RefuseManualStart=yes\n";
 pub(super) const LINKS: [&str; 3] = [
     "/usr/lib/ocf/resource.d/baton/mysql",

@@ -127,8 +127,8 @@ fn it_is_interrupted_at_each_step_and_repeated() {
             nodes.until("n1", "! systemctl is-active mariadb");
             kill();
         }),
-        ("The data of n2 is replaced", &lose_ssh),
-        ("The data of n2 is replaced", &reboot),
+        ("The data on n2 will be replaced", &lose_ssh),
+        ("The data on n2 will be replaced", &reboot),
     ];
     for (words, interrupt) in steps {
         begin_until(&nodes, words);
@@ -151,7 +151,7 @@ fn the_primary_loses_its_power_at_each_step() {
         ("find each other", "true"),
         ("takes the database over", "! systemctl is-active mariadb"),
         ("takes the database over", "crm_resource --list | grep db-clone"),
-        ("The data of n2 is replaced", "true"),
+        ("The data on n2 will be replaced", "true"),
     ];
     for (words, condition) in steps {
         begin_until(&nodes, words);

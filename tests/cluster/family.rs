@@ -77,7 +77,7 @@ pub(crate) const ERRANT_TRANSACTION: Words = Words {
 /// What the cluster says of a replica on which a transaction without data was made by hand. MariaDB numbers it like
 /// the primary's next one, which then cannot be executed; in MySQL it is one more that the primary does not have.
 pub(crate) const SAID_OF_FLUSHED: Words = Words {
-    mariadb: "the replica cannot apply: error 1950",
+    mariadb: "the replica cannot apply a transaction: error 1950",
     mysql: "does not have",
 };
 /// Settings that would open a server at its next start.

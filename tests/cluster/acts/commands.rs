@@ -117,7 +117,7 @@ pub(super) const ACTS: &[Act] = &[
             Expect(Prints(
                 Replica,
                 "timeout 2.5 baton status",
-                &[both("{primary}: paused baton resume {primary}")],
+                &[both("{primary}: paused baton unstandby {primary}")],
             )),
             In(Family::MariaDb, &[Shell(Primary, OF_AN_OLD_VERSION)]),
             Baton(Replica, "unstandby {primary}"),
