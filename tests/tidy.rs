@@ -87,6 +87,7 @@ fn files() -> Vec<File> {
         "crm-examples",
         "ocf-metadata",
         "packaging",
+        "patches",
         "vagrant",
         ".ci",
         ".cargo",
@@ -344,7 +345,7 @@ fn locked(name: &str) -> String {
     package.unwrap().to_owned()
 }
 
-/// The database driver would believe them, whatever it is told: `.cargo/webpki-roots` takes the place of that crate.
+/// The database driver would believe them, whatever it is told: `patches/webpki-roots` takes the place of that crate.
 #[test]
 fn no_list_of_public_authorities_is_built_in() {
     assert!(!locked("webpki-roots").contains("source ="));
