@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use base64::prelude::{BASE64_STANDARD, Engine};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
@@ -149,14 +148,7 @@ pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
 pub(crate) fn self_signed(name: &str) -> Result<String> {
     let made = rcgen::generate_simple_self_signed([name.to_owned()]);
     let made = made.map_err(|error| Error::State(format!("cannot make a certificate: {error}")))?;
-    let block = |label: &str, bytes: &[u8]| {
-        let lines: String = bytes
-            .chunks(48)
-            .map(|line| BASE64_STANDARD.encode(line) + "\n")
-            .collect();
-        format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
-    };
-    Ok(block("CERTIFICATE", made.cert.der()) + &block("PRIVATE KEY", &made.signing_key.serialize_der()))
+    Ok(made.cert.pem() + &made.signing_key.serialize_pem())
 }
 
 /// The file with the certificates of the system's authorities.
