@@ -18,6 +18,10 @@ use support::{agent, called, program, run, scratch};
 const AGENTS: [&str; 2] = ["mysql", "floating-ip"];
 /// Where the Debian package puts the DTD; ocf-tester goes there to validate.
 const DTD_DIRECTORY: &str = "/usr/share/resource-agents";
+/// From the package pcs. Pacemaker's own packages have this schema only since Debian 13.
+const OCF_SCHEMA: &str = "/usr/share/pcs/data/ocf-1.1.rng";
+/// From the package fence-agents-common; on Debian 12, fence-agents.
+const FENCE_SCHEMA: &str = "/usr/share/cluster/relaxng/metadata.rng";
 
 fn metadata(name: &str) -> String {
     match name {
@@ -49,10 +53,13 @@ fn valid(document: &str, options: &[&str]) {
     run(lint).expect(0);
 }
 
-fn schema(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/fixtures/schemas")
-        .join(name)
+#[track_caller]
+fn matches_schema(document: &str, schema: &str) {
+    assert!(
+        Path::new(schema).exists(),
+        "{schema} is missing: run `tests/setup check` to install it"
+    );
+    valid(document, &["--relaxng", schema]);
 }
 
 /// Every element with its attributes, in order.
@@ -173,18 +180,14 @@ fn the_metadata_passes_the_dtd_of_ocf_tester() {
 
 #[test]
 fn the_metadata_passes_the_schema_of_ocf_1_1() {
-    let schema = schema("ocf-1.1.rng");
     for name in AGENTS {
-        valid(&metadata(name), &["--relaxng", schema.to_str().unwrap()]);
+        matches_schema(&metadata(name), OCF_SCHEMA);
     }
 }
 
 #[test]
 fn the_metadata_of_the_fence_agent_passes_the_schema_of_fence_agents() {
-    valid(
-        &metadata("fence_baton"),
-        &["--relaxng", schema("fence-agents.rng").to_str().unwrap()],
-    );
+    matches_schema(&metadata("fence_baton"), FENCE_SCHEMA);
 }
 
 #[test]
