@@ -10,6 +10,7 @@ SHARE   := $(DESTDIR)$(PREFIX)/share
 UNITS   := $(DESTDIR)$(PREFIX)/lib/systemd/system
 DOC     := $(SHARE)/doc/baton
 STAGE   := stage
+RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
 .PHONY: help build check audit test demo bench soak install stage packages test-versions test-more clean $(BINARY)
@@ -69,7 +70,8 @@ install: $(BINARY) ## the binary, its links, metadata, manual, examples and docs
 	$(BINARY) generate $(SHARE)
 	$(call put,644,packaging/baton-handover.service,$(UNITS))
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
-	$(call put,644,README.md CHANGELOG.md LICENSE,$(DOC))
+	$(call put,644,README.md CHANGELOG.md LICENSE $(RUST_NOTICES),$(DOC))
+	packaging/notices $(TARGET) >$(DOC)/.new && chmod 644 $(DOC)/.new && mv -fT $(DOC)/.new $(DOC)/THIRD-PARTY-NOTICES
 	$(call put,644,docs/*.md docs/*.svg,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)
 

@@ -9,6 +9,8 @@
 use std::path::Path;
 use std::process::Command;
 
+const SOURCE: &str = env!("CARGO_MANIFEST_DIR");
+const BINARY: &str = env!("CARGO_BIN_EXE_baton");
 const SHIPPED: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/target/x86_64-unknown-linux-gnu/release/baton"
@@ -69,21 +71,52 @@ fn no_account_is_looked_up_through_libc() {
     assert!(linked.is_empty(), "linked: {linked:?}");
 }
 
+fn install(root: &Path) {
+    let (destination, binary) = (format!("DESTDIR={}", root.display()), format!("BINARY={BINARY}"));
+    // The binary is there: make must not build another one.
+    output("make", &["-C", SOURCE, "install", &destination, &binary, "-o", BINARY]);
+}
+
+#[test]
+fn the_licences_of_linked_code_are_installed() {
+    let root = tempfile::tempdir().unwrap();
+    install(root.path());
+    let notices = std::fs::read_to_string(root.path().join("usr/share/doc/baton/THIRD-PARTY-NOTICES")).unwrap();
+    let section = |name: &str| {
+        let mut sections = notices.split("\n======== ");
+        sections.find(|section| section.starts_with(&format!("{name} ")))
+    };
+    let manifest = std::fs::read_to_string(format!("{SOURCE}/Cargo.toml")).unwrap();
+    let direct = manifest.lines().skip_while(|line| *line != "[dependencies]").skip(1);
+    let direct = direct.take_while(|line| !line.starts_with('['));
+    let direct: Vec<&str> = direct.filter_map(|line| Some(line.split_once(" = ")?.0)).collect();
+    assert!(direct.contains(&"mysql"), "{direct:?}");
+    for name in direct {
+        assert!(section(name).is_some_and(|text| text.contains("\n-------- ")), "{name}");
+    }
+    for (name, text) in [
+        ("ring", "third_party/fiat/LICENSE"),
+        ("subtle", "Redistributions in binary form"),
+        ("Rust standard library,", "The Rust Project Contributors"),
+        ("GNU C Library,", "GNU LESSER GENERAL PUBLIC LICENSE"),
+    ] {
+        assert!(section(name).is_some_and(|found| found.contains(text)), "{name}");
+    }
+    for not_linked in ["proptest", "serde_derive"] {
+        assert_eq!(section(not_linked), None);
+    }
+}
+
 /// A monitor that finds no program, or half of one, is a failure of the resource.
 #[test]
 fn an_agent_can_be_called_while_it_is_installed_again() {
-    const SOURCE: &str = env!("CARGO_MANIFEST_DIR");
-    const BINARY: &str = env!("CARGO_BIN_EXE_baton");
     let root = tempfile::tempdir().unwrap();
-    let (destination, binary) = (format!("DESTDIR={}", root.path().display()), format!("BINARY={BINARY}"));
-    // The binary is there: make must not build another one.
-    let install = || output("make", &["-C", SOURCE, "install", &destination, &binary, "-o", BINARY]);
-    install();
+    install(root.path());
     let installed = root.path().join("usr");
     let agent = installed.join("lib/ocf/resource.d/baton/mysql");
     let metadata = std::fs::read(format!("{SOURCE}/ocf-metadata/mysql.xml")).unwrap();
     std::thread::scope(|scope| {
-        let installing = scope.spawn(|| (0..8).for_each(|_| drop(install())));
+        let installing = scope.spawn(|| (0..8).for_each(|_| install(root.path())));
         while !installing.is_finished() {
             let called = Command::new(&agent).arg("meta-data").output();
             assert!(
