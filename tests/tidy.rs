@@ -145,6 +145,24 @@ fn forbids(words: &[&str], applies: impl Fn(&File) -> bool) {
     );
 }
 
+/// Whether this line begins a function with a body, whatever its visibility and qualifiers.
+fn begins_function(code: &str) -> bool {
+    let scoped = code.strip_prefix("pub(").and_then(|rest| rest.split_once(") "));
+    let mut words = scoped.map_or(code, |(_, rest)| rest).split(' ');
+    let qualifiers = ["pub", "const", "async", "unsafe", "extern", "\"C\""];
+    words.find(|word| !qualifiers.contains(word)) == Some("fn") && !code.ends_with(';')
+}
+
+#[test]
+fn functions_of_every_visibility_are_measured() {
+    for visibility in ["", "pub ", "pub(crate) ", "pub(super) ", "pub(in crate::mysql) "] {
+        assert!(begins_function(&format!("{visibility}fn f() {{")), "{visibility}");
+        assert!(begins_function(&format!("{visibility}const fn f(")), "{visibility}");
+        assert!(!begins_function(&format!("{visibility}struct S {{")), "{visibility}");
+    }
+    assert!(!begins_function("fn declared(&self);"));
+}
+
 #[test]
 fn files_and_functions_are_short() {
     for file in files().iter().filter(|file| file.is_rust()) {
@@ -153,10 +171,8 @@ fn files_and_functions_are_short() {
         holds(lines.iter().enumerate().filter_map(|(start, line)| {
             let code = line.trim_start();
             let indent = &line[..line.len() - code.len()];
-            let code = code.trim_start_matches("pub(crate) ").trim_start_matches("pub ");
             let length = lines[start..].iter().position(|end| *end == format!("{indent}}}"))? + 1;
-            let has_body = code.trim_start_matches("const ").starts_with("fn ") && !code.ends_with(';');
-            let long = has_body && length > FUNCTION_LINES;
+            let long = begins_function(code) && length > FUNCTION_LINES;
             long.then(|| format!("{}:{}: a function of {length} lines", file.path, start + 1))
         }));
     }
