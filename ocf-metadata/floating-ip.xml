@@ -8,40 +8,43 @@
 <version>1.1</version>
 
 <longdesc lang="en">
-Brings an IPv4 or IPv6 address to a node, announces it to the neighbours, watches it, and takes it away for certain.
+Manages an IPv4 or IPv6 virtual IP (VIP): adds it to a node, announces it on the network, monitors it, and verifies its
+removal.
 
-The address is added through the kernel's netlink interface and announced before the start action returns, with gratuitous
-ARP, both as request and as reply, or with an unsolicited neighbour advertisement; a few repetitions follow in the
-background, as long as the address is there. An address that is already there is announced again. Stop removes every copy of the address, on every interface (loopback included) and
-with every prefix length, also when the interface was renamed or the parameters were changed in the meantime, and
-succeeds only when the kernel no longer lists it. Other addresses of the same network stay, whatever the setting of
-promote_secondaries. The TCP connections to the address are reset, so that clients need not wait for a timeout.
+Start adds the address through netlink and announces it before returning, with gratuitous ARP (both request and reply)
+or an unsolicited neighbour advertisement. A few more announcements follow in the background while the address is
+present. An address that is already present is announced again.
 
-Monitor reports a lost carrier or an interface that is not ready as "not running", an address that another host answers
-for (IPv6) as an error. With the check level 10 it asks the network for another owner (IPv4, 0.2 seconds): an address that
-serves and has one is degraded (190).
+Stop removes the address from every interface, including loopback, and with every prefix length, even if the interface
+was renamed or the parameters have changed. It succeeds only when the kernel no longer lists the address. Other
+addresses in the same subnet are kept, regardless of promote_secondaries. TCP connections to the address are reset, so
+that clients do not have to wait for a timeout.
 
-An interface that is switched off is never switched on: a start there fails and says so.
+Monitor reports "not running" if the interface has lost its carrier or is not ready, and an error if another host
+answers for the address (IPv6). At check level 10 it also probes for an address conflict (IPv4, 0.2 seconds) and reports
+a conflict on an active address as degraded (190).
 
-Parameters have the names and meanings of ocf:heartbeat:IPaddr2. Addresses that this agent added carry the protocol
+The agent never brings up an interface that is administratively down: start fails and reports the reason.
+
+Parameters have the same names and meanings as in ocf:heartbeat:IPaddr2. Addresses added by this agent carry protocol
 number 98 (`ip -d address`, Linux 5.18 or later).
 </longdesc>
-<shortdesc lang="en">The IP address that clients use</shortdesc>
+<shortdesc lang="en">Virtual IP address for clients</shortdesc>
 
 <parameters>
 <parameter name="ip" required="1" unique-group="address">
 <longdesc lang="en">
 The IPv4 or IPv6 address, without a prefix length. Examples: 192.0.2.10, 2001:db8::10
 </longdesc>
-<shortdesc lang="en">IPv4 or IPv6 address</shortdesc>
+<shortdesc lang="en">Virtual IP address</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="nic" required="0">
 <longdesc lang="en">
-The network interface, by its name or an alternative name. Without it, the interface of the directly connected network
-that contains the address is used: the network with the longest prefix, then the lowest metric. Link-local addresses need
-it. A copy on another interface that this agent did not put there is reported as an error, and start replaces it.
+Name or alternative name of the network interface. Default: the interface of the directly connected network that
+contains the address, chosen by longest prefix and then by lowest metric. Required for link-local addresses. If the
+address is on another interface and this agent did not add it, monitor reports an error and start moves it.
 </longdesc>
 <shortdesc lang="en">Network interface</shortdesc>
 <content type="string" />
@@ -49,8 +52,8 @@ it. A copy on another interface that this agent did not put there is reported as
 
 <parameter name="cidr_netmask" required="0">
 <longdesc lang="en">
-The prefix length, from 1 to 32, for IPv6 to 128; a netmask such as 255.255.255.0 is understood as well. Without it, that of the directly
-connected network is used.
+The prefix length: 1 to 32 for IPv4, 1 to 128 for IPv6. A netmask such as 255.255.255.0 is also accepted. Default: the
+prefix length of the directly connected network.
 </longdesc>
 <shortdesc lang="en">Prefix length</shortdesc>
 <content type="string" />
@@ -58,16 +61,16 @@ connected network is used.
 
 <parameter name="netmask" required="0">
 <longdesc lang="en">
-An older name of cidr_netmask.
+Older name of cidr_netmask.
 </longdesc>
-<shortdesc lang="en">Older name of cidr_netmask</shortdesc>
+<shortdesc lang="en">Alias of cidr_netmask</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="broadcast" required="0">
 <longdesc lang="en">
-The broadcast address that belongs to the address: `+` for the last address of its network, `-` for the first, or an
-address. Networks of one or two addresses have none.
+The IPv4 broadcast address: `+` for the last address of the subnet, `-` for the first, or an explicit address. /31 and
+/32 subnets have none.
 </longdesc>
 <shortdesc lang="en">Broadcast address</shortdesc>
 <content type="string" default="+" />
@@ -75,18 +78,17 @@ address. Networks of one or two addresses have none.
 
 <parameter name="iflabel" required="0">
 <longdesc lang="en">
-A label for an IPv4 address, shown by tools such as ifconfig. The interface's name, a colon and the label may have 15
-characters together. One that is written in nic counts before this one.
+Label for an IPv4 address, shown by tools such as ifconfig. The interface name, a colon and the label may have at most
+15 characters together. A label given in nic takes precedence.
 </longdesc>
-<shortdesc lang="en">Label of the address</shortdesc>
+<shortdesc lang="en">Address label</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="arp_count" required="0" reloadable="1">
 <longdesc lang="en">
-How often the address is announced after a start, from 1 to 1000. Each announcement is an ARP request and an ARP reply,
-or a neighbour advertisement. The
-first one is sent before start returns.
+Number of announcements after a start, from 1 to 1000. Each consists of a gratuitous ARP request and reply (IPv4) or a
+neighbour advertisement (IPv6). The first is sent before start returns.
 </longdesc>
 <shortdesc lang="en">Number of announcements</shortdesc>
 <content type="integer" default="6" />
@@ -94,8 +96,8 @@ first one is sent before start returns.
 
 <parameter name="arp_interval" required="0" reloadable="1">
 <longdesc lang="en">
-Milliseconds between two announcements, from 10 to 3600000. Without it, the announcements are repeated 50, 200, 500, 1000
-and 2000 milliseconds after the first one, and then every second.
+Interval between announcements in milliseconds, from 10 to 3600000. Default: announcements are repeated 50, 200, 500,
+1000 and 2000 milliseconds after the first one, and then every second.
 </longdesc>
 <shortdesc lang="en">Milliseconds between announcements</shortdesc>
 <content type="integer" />
@@ -103,7 +105,7 @@ and 2000 milliseconds after the first one, and then every second.
 
 <parameter name="arp_bg" required="0" reloadable="1">
 <longdesc lang="en">
-Whether start returns after the first announcement, while the others follow in the background. With false, start returns
+If true, start returns after the first announcement and the others are sent in the background. If false, start returns
 after the last one.
 </longdesc>
 <shortdesc lang="en">Repeat announcements in the background</shortdesc>
@@ -112,56 +114,57 @@ after the last one.
 
 <parameter name="arp_count_refresh" required="0" reloadable="1">
 <longdesc lang="en">
-How often the address is announced at each recurring monitor, from 0 to 10. Only for networks whose switches or routers
-forget it.
+Number of announcements sent by each recurring monitor, from 0 to 10. Needed only on networks whose switches or routers
+forget the address.
 </longdesc>
-<shortdesc lang="en">Announcements at each monitor</shortdesc>
+<shortdesc lang="en">Announcements per monitor</shortdesc>
 <content type="integer" default="0" />
 </parameter>
 
 <parameter name="announce_to" required="0" reloadable="1">
 <longdesc lang="en">
-Hosts that get an announcement of their own (unicast): for routers and hosts that ignore gratuitous ARP and unsolicited
-neighbour advertisements. A list of: "gateway" (the next hops of the default routes over the interface),
-"neighbours" (at most 64 that this node talked to lately), and addresses of hosts. Example: gateway, 192.0.2.7
+Hosts that also get a unicast announcement, for routers and hosts that ignore gratuitous ARP and unsolicited neighbour
+advertisements. A list of "gateway" (the next hops of the default routes on the interface), "neighbours" (up to 64 hosts
+that this node recently communicated with) and IP addresses. Example: gateway, 192.0.2.7
 </longdesc>
-<shortdesc lang="en">Hosts to announce to by unicast</shortdesc>
+<shortdesc lang="en">Hosts that get unicast announcements</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="run_arping" required="0" reloadable="1">
 <longdesc lang="en">
-IPv4: whether start first asks the network if another host has the address, and refuses to add it then. Takes 0.2
-seconds. Not needed where the last owner is fenced before this start. IPv6 addresses are asked for by the kernel, see
-nodad.
+IPv4 only. If true, start first sends ARP probes and refuses to add the address if another host has it. This takes 0.2
+seconds, and is not needed if the previous node is fenced before the start. For IPv6, see nodad.
 </longdesc>
-<shortdesc lang="en">Ask for another owner first</shortdesc>
+<shortdesc lang="en">Check for an IPv4 address conflict first</shortdesc>
 <content type="boolean" default="false" />
 </parameter>
 
 <parameter name="nodad" required="0" reloadable="1">
 <longdesc lang="en">
-IPv6: whether the address is used and announced without asking the network for another owner (duplicate address
-detection). Right where the last owner is fenced before this start: the fastest start. With false the kernel asks; the
-address is announced when nobody answered within 0.2 seconds, where the kernel knows optimistic detection, or when the
-kernel has finished, after one or two seconds. An owner that answers is given half a second to leave, twice; then start
-fails and leaves nothing behind.
+IPv6 only. If true, the address is used and announced without duplicate address detection (DAD). This gives the fastest
+start, and is safe if the previous node is fenced before the start.
+
+If false, the kernel runs DAD. The address is announced after 0.2 seconds without a conflict if the kernel supports
+optimistic DAD, and otherwise when DAD has finished, after one or two seconds. After a conflict the agent retries twice,
+each time giving the other host half a second to release the address; then start fails and removes the address.
 </longdesc>
-<shortdesc lang="en">IPv6: without duplicate address detection</shortdesc>
+<shortdesc lang="en">Skip IPv6 duplicate address detection</shortdesc>
 <content type="boolean" default="false" />
 </parameter>
 
 <parameter name="noprefixroute" required="0">
 <longdesc lang="en">
-Whether the kernel adds no route to the network of the address along with it.
+If true, the kernel does not add a route to the address's subnet when the address is added.
 </longdesc>
-<shortdesc lang="en">No route to the prefix</shortdesc>
+<shortdesc lang="en">Do not add a prefix route</shortdesc>
 <content type="boolean" default="false" />
 </parameter>
 
 <parameter name="preferred_lft" required="0">
 <longdesc lang="en">
-Seconds for which the address may become the source of new connections of this node, or forever. With 0 it never does.
+Number of seconds during which the kernel may choose the address as the source of outgoing connections, or "forever".
+With 0 it is never chosen.
 </longdesc>
 <shortdesc lang="en">Preferred lifetime</shortdesc>
 <content type="string" default="forever" />
@@ -169,7 +172,7 @@ Seconds for which the address may become the source of new connections of this n
 
 <parameter name="network_namespace" required="0">
 <longdesc lang="en">
-The network namespace that the address lives in, by the name that `ip netns` lists.
+Name of the network namespace in which to manage the address, as listed by `ip netns`.
 </longdesc>
 <shortdesc lang="en">Network namespace</shortdesc>
 <content type="string" />
@@ -177,123 +180,124 @@ The network namespace that the address lives in, by the name that `ip netns` lis
 
 <parameter name="check_link_status" required="0" reloadable="1">
 <longdesc lang="en">
-Whether an interface without carrier, or one that is not ready, counts as a failure: start refuses to use it, and monitor reports the address as not
-running.
+If true, an interface that has no carrier or is not ready counts as a failure: start refuses to use it, and monitor
+reports the address as not running.
 </longdesc>
-<shortdesc lang="en">Watch the interface's carrier</shortdesc>
+<shortdesc lang="en">Check the link status</shortdesc>
 <content type="boolean" default="true" />
 </parameter>
 <parameter name="reset_connections" required="0" reloadable="1">
 <longdesc lang="en">
-Whether stop resets the TCP connections to the address, so that clients fail at once and can connect to its next node, or leaves
-them to their own timeouts. The kernel needs CONFIG_INET_DIAG_DESTROY for that. Listening sockets are never touched.
-The value is true or false; "kernel" and "packets" mean true.
+If true, stop resets the TCP connections to the address, so that clients fail immediately and can reconnect to the next
+node. If false, clients wait for their own timeouts. Requires a kernel with CONFIG_INET_DIAG_DESTROY. Listening sockets
+are not affected. The values "kernel" and "packets" are accepted and mean true.
 </longdesc>
-<shortdesc lang="en">Reset clients' connections at stop</shortdesc>
+<shortdesc lang="en">Reset client connections on stop</shortdesc>
 <content type="string" default="true" />
 </parameter>
 
 <parameter name="provider" required="0">
 <longdesc lang="en">
-Who brings packets for the address to this node: "local" for the local network, "digitalocean" for a reserved IPv4 or
-IPv6 address of DigitalOcean, "hetzner" for a floating IP of Hetzner Cloud. A cloud is asked whose the address is, and
-ordered to route it here; start succeeds when the cloud says that it does, not when it accepts the order. Stop does not
-take it back: the next start moves it. The actions start and monitor need longer timeouts then, such as 90s and 20s.
+How traffic for the address reaches this node: "local" for the local network, "digitalocean" for a DigitalOcean reserved
+IPv4 or IPv6 address, or "hetzner" for a Hetzner Cloud floating IP. With a cloud provider, start looks up the current
+assignment and assigns the address to this server. It succeeds when the API reports the new assignment, not when it
+accepts the request. Stop does not unassign the address; the next start moves it. Give start and monitor longer
+timeouts, such as 90s and 20s.
 
-digitalocean: packets for an IPv4 address arrive at the droplet's anchor address, and nothing is configured there; an IPv6
-address is added to the interface lo; routes for connections that begin there are the administrator's. Recurring monitors ask
-the metadata service; only those with check level 10 ask the API. The token needs the scopes reserved_ip:read,
-reserved_ip:update, droplet:read and actions:read.
+digitalocean: IPv4 traffic arrives at the droplet's anchor IP, so nothing is configured on the node. An IPv6 address is
+added to the interface lo. Routes for outgoing connections from the address are left to the administrator. Recurring
+monitors query the metadata service; only those with check level 10 query the API. The token needs the scopes
+reserved_ip:read, reserved_ip:update, droplet:read and actions:read.
 
-hetzner: the address is added to the interface of the default route, or to nic. The metadata service does not know where
-an address is routed; only a monitor with check level 10 asks the API, so configure one besides the other, every five
-minutes for example.
+hetzner: the address is added to nic, or by default to the interface of the default route. The metadata service does not
+report where an address is routed, and only a monitor with check level 10 queries the API. Configure such a monitor in
+addition to the normal one, for example every five minutes.
 </longdesc>
-<shortdesc lang="en">Who routes the address</shortdesc>
+<shortdesc lang="en">Network provider: local, digitalocean or hetzner</shortdesc>
 <content type="string" default="local" />
 </parameter>
 
 <parameter name="token_file" required="0" reloadable="1">
 <longdesc lang="en">
-The file with the token for the cloud's API. It must belong to root and be closed to everybody else (mode 0600). The
-token is never logged, and only sent over TLS.
+File that contains the token for the cloud provider's API. It must be owned by root and have mode 0600. The token is
+never logged, and is sent only over TLS.
 </longdesc>
-<shortdesc lang="en">File with the API token</shortdesc>
+<shortdesc lang="en">API token file</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="server_id" required="0" reloadable="1">
 <longdesc lang="en">
-This machine's id at the cloud provider. By default it is read from the metadata service. The value differs on each node, so
-set it with a rule for each.
+This node's numeric server ID at the cloud provider. Default: read from the metadata service. The value differs between
+nodes, so set it with one rule per node.
 </longdesc>
-<shortdesc lang="en">Cloud id of this machine</shortdesc>
+<shortdesc lang="en">Cloud server ID</shortdesc>
 <content type="integer" />
 </parameter>
 
 <parameter name="api_url" required="0" reloadable="1">
 <longdesc lang="en">
-Where the cloud's API is, with its version, if not at its usual place. Example: https://api.example/v2
+Base URL of the cloud provider's API, including its version. Default: the provider's public endpoint. Example:
+https://api.example/v2
 </longdesc>
-<shortdesc lang="en">URL of the API</shortdesc>
+<shortdesc lang="en">API URL</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="metadata_url" required="0" reloadable="1">
 <longdesc lang="en">
-Where the cloud's metadata service is, if not at its usual link-local address.
+URL of the cloud provider's instance metadata service. Default: its standard link-local address.
 </longdesc>
-<shortdesc lang="en">URL of the metadata service</shortdesc>
+<shortdesc lang="en">Metadata service URL</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="ssl_cacert" required="0" reloadable="1">
 <longdesc lang="en">
-A file in PEM form with the certificates of the authorities that the API's certificate must come from, instead of the
-system's.
+PEM file with the CA certificates used to verify the API's certificate. Default: the system's CA bundle.
 </longdesc>
-<shortdesc lang="en">Authorities of the API</shortdesc>
+<shortdesc lang="en">CA certificates for the API</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="arp_sender" required="0" reloadable="1">
 <longdesc lang="en">
-Accepted for configurations of ocf:heartbeat:IPaddr2, without effect: no program is needed to send announcements, and
-each is sent in every form.
+Accepted for compatibility with ocf:heartbeat:IPaddr2, and ignored: the agent sends announcements itself, in every
+format, without an external tool.
 </longdesc>
-<shortdesc lang="en">Accepted, without effect</shortdesc>
+<shortdesc lang="en">Ignored</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="send_arp_opts" required="0" reloadable="1">
 <longdesc lang="en">
-Accepted for configurations of ocf:heartbeat:IPaddr2, without effect: no program is needed to send announcements, and
-each is sent in every form.
+Accepted for compatibility with ocf:heartbeat:IPaddr2, and ignored: the agent sends announcements itself, in every
+format, without an external tool.
 </longdesc>
-<shortdesc lang="en">Accepted, without effect</shortdesc>
+<shortdesc lang="en">Ignored</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="flush_routes" required="0" reloadable="1">
 <longdesc lang="en">
-Accepted for configurations of ocf:heartbeat:IPaddr2, without effect: Linux has had no route cache since version 3.6.
+Accepted for compatibility with ocf:heartbeat:IPaddr2, and ignored: Linux has had no route cache since version 3.6.
 </longdesc>
-<shortdesc lang="en">Accepted, without effect</shortdesc>
+<shortdesc lang="en">Ignored</shortdesc>
 <content type="boolean" default="false" />
 </parameter>
 
 <parameter name="proto" required="0" reloadable="1">
 <longdesc lang="en">
-Accepted for configurations of ocf:heartbeat:IPaddr2, without effect: all directly connected networks are considered.
+Accepted for compatibility with ocf:heartbeat:IPaddr2, and ignored: all directly connected networks are considered.
 </longdesc>
-<shortdesc lang="en">Accepted, without effect</shortdesc>
+<shortdesc lang="en">Ignored</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="lvs_support" required="0">
 <longdesc lang="en">
-Part of ocf:heartbeat:IPaddr2 for virtual servers (LVS), which keep an address on loopback interfaces for good. Refused
-when set. To keep the address from being a source address, set preferred_lft=0.
+An ocf:heartbeat:IPaddr2 parameter for Linux Virtual Server (LVS), which keeps an address on the loopback interface
+permanently. Setting it is an error. To keep the virtual IP from being a source address, set preferred_lft=0.
 </longdesc>
 <shortdesc lang="en">Not supported</shortdesc>
 <content type="boolean" default="false" />
@@ -301,8 +305,8 @@ when set. To keep the address from being a source address, set preferred_lft=0.
 
 <parameter name="lvs_ipv6_addrlabel" required="0">
 <longdesc lang="en">
-Part of ocf:heartbeat:IPaddr2 for virtual servers (LVS), which keep an address on loopback interfaces for good. Refused
-when set. To keep the address from being a source address, set preferred_lft=0.
+An ocf:heartbeat:IPaddr2 parameter for Linux Virtual Server (LVS), which keeps an address on the loopback interface
+permanently. Setting it is an error. To keep the virtual IP from being a source address, set preferred_lft=0.
 </longdesc>
 <shortdesc lang="en">Not supported</shortdesc>
 <content type="boolean" default="false" />
@@ -310,8 +314,8 @@ when set. To keep the address from being a source address, set preferred_lft=0.
 
 <parameter name="lvs_ipv6_addrlabel_value" required="0">
 <longdesc lang="en">
-Part of ocf:heartbeat:IPaddr2 for virtual servers (LVS), which keep an address on loopback interfaces for good. Refused
-when set. To keep the address from being a source address, set preferred_lft=0.
+An ocf:heartbeat:IPaddr2 parameter for Linux Virtual Server (LVS), which keeps an address on the loopback interface
+permanently. Setting it is an error. To keep the virtual IP from being a source address, set preferred_lft=0.
 </longdesc>
 <shortdesc lang="en">Not supported</shortdesc>
 <content type="string" />
@@ -319,8 +323,8 @@ when set. To keep the address from being a source address, set preferred_lft=0.
 
 <parameter name="clusterip_hash" required="0">
 <longdesc lang="en">
-Part of ocf:heartbeat:IPaddr2 for one address shared by several nodes (load sharing). Refused when set: routers ignore
-the multicast hardware address that it needs, and its iptables target is gone from the kernel.
+An ocf:heartbeat:IPaddr2 parameter for sharing one IP address between several nodes (load sharing). Setting it is an
+error: routers ignore the multicast MAC address that it needs, and its iptables target was removed from the kernel.
 </longdesc>
 <shortdesc lang="en">Not supported</shortdesc>
 <content type="string" />
@@ -328,8 +332,8 @@ the multicast hardware address that it needs, and its iptables target is gone fr
 
 <parameter name="clusterip_firewall" required="0">
 <longdesc lang="en">
-Part of ocf:heartbeat:IPaddr2 for one address shared by several nodes (load sharing). Refused when set: routers ignore
-the multicast hardware address that it needs, and its iptables target is gone from the kernel.
+An ocf:heartbeat:IPaddr2 parameter for sharing one IP address between several nodes (load sharing). Setting it is an
+error: routers ignore the multicast MAC address that it needs, and its iptables target was removed from the kernel.
 </longdesc>
 <shortdesc lang="en">Not supported</shortdesc>
 <content type="string" />
@@ -337,8 +341,8 @@ the multicast hardware address that it needs, and its iptables target is gone fr
 
 <parameter name="unique_clone_address" required="0">
 <longdesc lang="en">
-Part of ocf:heartbeat:IPaddr2 for one address shared by several nodes (load sharing). Refused when set: routers ignore
-the multicast hardware address that it needs, and its iptables target is gone from the kernel.
+An ocf:heartbeat:IPaddr2 parameter for sharing one IP address between several nodes (load sharing). Setting it is an
+error: routers ignore the multicast MAC address that it needs, and its iptables target was removed from the kernel.
 </longdesc>
 <shortdesc lang="en">Not supported</shortdesc>
 <content type="boolean" default="false" />
@@ -346,8 +350,8 @@ the multicast hardware address that it needs, and its iptables target is gone fr
 
 <parameter name="mac" required="0">
 <longdesc lang="en">
-Part of ocf:heartbeat:IPaddr2 for one address shared by several nodes (load sharing). Refused when set: routers ignore
-the multicast hardware address that it needs, and its iptables target is gone from the kernel.
+An ocf:heartbeat:IPaddr2 parameter for sharing one IP address between several nodes (load sharing). Setting it is an
+error: routers ignore the multicast MAC address that it needs, and its iptables target was removed from the kernel.
 </longdesc>
 <shortdesc lang="en">Not supported</shortdesc>
 <content type="string" />

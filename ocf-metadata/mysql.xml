@@ -7,268 +7,301 @@
 <resource-agent name="mysql" version="0.1.0">
 <version>1.1</version>
 <longdesc lang="en">
-A MySQL or MariaDB server with GTID replication as a promotable clone. One instance is the primary and takes writes, the others
-are replicas. The agent starts every server closed for writes, promotes only after it has compared the candidate with
-every survivor, fetches what only a survivor has, and lets a former primary rejoin by itself if it has not diverged.
+Manages a MySQL or MariaDB server with GTID replication as a promotable clone. One instance is the primary and accepts
+writes; the others are replicas. The agent starts every server read-only. Before a promotion it compares the candidate
+with every surviving node and fetches any transactions that the candidate lacks. A former primary rejoins automatically
+unless it has errant transactions.
 
-The clone needs the meta attributes promotable=true, promoted-max=1 and notify=true. As a plain primitive it runs one
-server on its own, for example on shared storage.
+The clone needs the meta attributes promotable=true, promoted-max=1 and notify=true. As a plain primitive, the agent
+runs one standalone server, for example on shared storage.
 </longdesc>
-<shortdesc lang="en">Promotable MySQL or MariaDB server with provable failover</shortdesc>
+<shortdesc lang="en">MySQL or MariaDB replication with automatic failover</shortdesc>
 <parameters>
 <parameter name="binary" required="0" reloadable="1">
 <longdesc lang="en">
-Absolute path of the server program itself, not of mysqld_safe. By default the first of /usr/sbin/mariadbd, /usr/libexec/mariadbd, /usr/sbin/mysqld, /usr/libexec/mysqld.
+Absolute path of the server binary, not of mysqld_safe. Default: the first that exists of /usr/sbin/mariadbd,
+/usr/libexec/mariadbd, /usr/sbin/mysqld and /usr/libexec/mysqld.
 </longdesc>
-<shortdesc lang="en">Server program</shortdesc>
+<shortdesc lang="en">Server binary</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="config" required="0" reloadable="1">
 <longdesc lang="en">
-Passed to the server as --defaults-file. By default the server reads its usual files.
+Absolute path of the option file that is passed to the server as --defaults-file. Default: the server reads its standard
+option files.
 </longdesc>
-<shortdesc lang="en">Configuration file</shortdesc>
+<shortdesc lang="en">Server configuration file</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="datadir" required="0">
 <longdesc lang="en">
-Must be initialised and belong to the server's user. Every resource needs one of its own. When this changes, Pacemaker restarts
-the database on all nodes.
+Absolute path of the data directory. It must be initialised and owned by the server's user, and resources must not share
+it. Changing this parameter restarts the database on all nodes.
 </longdesc>
 <shortdesc lang="en">Data directory</shortdesc>
 <content type="string" default="/var/lib/mysql"/>
 </parameter>
 <parameter name="user" required="0" reloadable="1">
 <longdesc lang="en">
-The server runs under this account.
+Operating system user that the server runs as.
 </longdesc>
-<shortdesc lang="en">User of the server</shortdesc>
+<shortdesc lang="en">System user of the server</shortdesc>
 <content type="string" default="mysql"/>
 </parameter>
 <parameter name="group" required="0">
 <longdesc lang="en">
-The server runs with this group too, and its directories under /run and /var/log are created with it.
+Operating system group that the server runs with. The server's directories under /run and /var/log are created with this
+group. Changing this parameter restarts the database on all nodes.
 </longdesc>
-<shortdesc lang="en">Group of the server</shortdesc>
+<shortdesc lang="en">System group of the server</shortdesc>
 <content type="string" default="mysql"/>
 </parameter>
 <parameter name="pid" required="0" reloadable="1">
 <longdesc lang="en">
-Written by the server for others; the agent never reads it.
+Absolute path of the PID file. The server writes it for other tools; the agent never reads it.
 </longdesc>
-<shortdesc lang="en">Pid file</shortdesc>
+<shortdesc lang="en">PID file</shortdesc>
 <content type="string" default="/run/mysqld/mysqld.pid"/>
 </parameter>
 <parameter name="socket" required="0">
 <longdesc lang="en">
-Where the server listens for the agent and for local clients. When this changes, Pacemaker restarts the database on all nodes.
+Absolute path of the Unix socket on which the server accepts the agent and local clients. Changing this parameter
+restarts the database on all nodes.
 </longdesc>
 <shortdesc lang="en">Unix socket</shortdesc>
 <content type="string" default="/run/mysqld/mysqld.sock"/>
 </parameter>
 <parameter name="log" required="0" reloadable="1">
 <longdesc lang="en">
-The server's error log. Created if it is missing; an existing file keeps its owner and mode.
+Absolute path of the server's error log. It is created if it is missing; an existing file keeps its owner and mode.
 </longdesc>
 <shortdesc lang="en">Error log</shortdesc>
 <content type="string" default="/var/log/mysql/error.log"/>
 </parameter>
 <parameter name="additional_parameters" required="0" reloadable="1">
 <longdesc lang="en">
-Options added to the server's command line, separated by blanks. They cannot undo the options with which the agent starts the server closed for writes.
+Options to add to the server's command line, separated by spaces. They cannot override the options with which the agent
+starts the server read-only.
 </longdesc>
-<shortdesc lang="en">More server options</shortdesc>
+<shortdesc lang="en">Additional server options</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="admin_user" required="0" reloadable="1">
 <longdesc lang="en">
-Account on the local socket, by default authenticated by the socket itself, without a password. It needs the privileges listed in /usr/share/doc/baton/docs/operations.md.
+Database user with which the agent connects to the local socket. By default it uses socket authentication, without a
+password. The manual in /usr/share/doc/baton/docs lists the privileges that it needs.
 </longdesc>
-<shortdesc lang="en">Account of the agent</shortdesc>
+<shortdesc lang="en">Database user of the agent</shortdesc>
 <content type="string" default="root"/>
 </parameter>
 <parameter name="admin_password_file" required="0" reloadable="1">
 <longdesc lang="en">
-File with the password, owned by root and mode 0600. Not needed with socket authentication.
+Absolute path of a file that contains the password of admin_user. It must be owned by root and have mode 0600. Not
+needed with socket authentication.
 </longdesc>
-<shortdesc lang="en">Password of admin_user</shortdesc>
+<shortdesc lang="en">Password file of admin_user</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication_user" required="0" reloadable="1">
 <longdesc lang="en">
-Account with which replicas connect to the primary, and nodes compare their histories. It needs the privileges listed in /usr/share/doc/baton/docs/operations.md.
+Database user with which replicas connect to the primary and nodes compare their transaction histories. The manual in
+/usr/share/doc/baton/docs lists the privileges that it needs.
 </longdesc>
-<shortdesc lang="en">Replication account</shortdesc>
+<shortdesc lang="en">Replication user</shortdesc>
 <content type="string" default="replica"/>
 </parameter>
 <parameter name="replication_password_file" required="0" reloadable="1">
 <longdesc lang="en">
-File with the password, owned by root and mode 0600, on every node.
+Absolute path of a file that contains the password of replication_user. It must exist on every node, be owned by root
+and have mode 0600.
 </longdesc>
-<shortdesc lang="en">Password of replication_user</shortdesc>
+<shortdesc lang="en">Password file of replication_user</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication_password" required="0" reloadable="1">
 <longdesc lang="en">
-Only for a value that Pacemaker's secrets resolve (crm resource secret, pcs resource ... lrm://). Prefer replication_password_file,
-which counts where both are given.
+Password of replication_user. Use it only with Pacemaker's CIB secrets (crm resource secret, pcs resource ... lrm://).
+Prefer replication_password_file, which takes precedence if both are set.
 </longdesc>
-<shortdesc lang="en">Password of replication_user, as a parameter</shortdesc>
+<shortdesc lang="en">Password of replication_user</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication_passwd" required="0" reloadable="1">
 <longdesc lang="en">
-Understood for configurations written for ocf:heartbeat:mysql.
+Alias of replication_password, accepted for compatibility with ocf:heartbeat:mysql.
 </longdesc>
-<shortdesc lang="en">Older name of replication_password</shortdesc>
+<shortdesc lang="en">Alias of replication_password</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication_port" required="0" reloadable="1">
 <longdesc lang="en">
-The port on which every node's server accepts replicas.
+TCP port on which the server of every node accepts replicas, from 1 to 65535.
 </longdesc>
-<shortdesc lang="en">Port of the servers</shortdesc>
+<shortdesc lang="en">Replication port</shortdesc>
 <content type="integer" default="3306"/>
 </parameter>
 <parameter name="replication_ssl" required="0" reloadable="1">
 <longdesc lang="en">
-Replicas connect with TLS.
+Whether replicas connect to the primary over TLS.
 </longdesc>
-<shortdesc lang="en">Encrypt replication</shortdesc>
+<shortdesc lang="en">Use TLS for replication</shortdesc>
 <content type="boolean" default="false"/>
 </parameter>
 <parameter name="replication_ssl_ca" required="0" reloadable="1">
 <longdesc lang="en">
-Absolute path, on every node. By default the system's certificate authorities.
+Absolute path, on every node, of a PEM file with the CA certificates that are trusted to sign the servers' certificates.
+Default: the system's CA bundle.
 </longdesc>
-<shortdesc lang="en">CA of the servers' certificates</shortdesc>
+<shortdesc lang="en">CA certificate for replication</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication_ssl_cert" required="0" reloadable="1">
 <longdesc lang="en">
-Absolute path, on every node.
+Absolute path, on every node, of a PEM file with the client certificate that a replica presents to the primary.
 </longdesc>
-<shortdesc lang="en">Certificate of the replica</shortdesc>
+<shortdesc lang="en">Client certificate for replication</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication_ssl_key" required="0" reloadable="1">
 <longdesc lang="en">
-Absolute path, on every node.
+Absolute path, on every node, of a PEM file with the private key of replication_ssl_cert.
 </longdesc>
-<shortdesc lang="en">Key of the replica's certificate</shortdesc>
+<shortdesc lang="en">Client key for replication</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication_ssl_verify" required="0" reloadable="1">
 <longdesc lang="en">
-Whether its chain and its name are verified.
+Whether replicas that connect over TLS verify the primary's certificate chain and host name.
 </longdesc>
 <shortdesc lang="en">Verify the primary's certificate</shortdesc>
 <content type="boolean" default="true"/>
 </parameter>
 <parameter name="node_addresses" required="0" reloadable="1">
 <longdesc lang="en">
-A list of node=address, separated by blanks. A node that is not listed is reached by its name.
+Host name or IP address at which the server of each node is reached, as node=address pairs separated by spaces. A node
+that is not listed is reached by its node name. Example: n1=192.0.2.11 n2=192.0.2.12
 </longdesc>
-<shortdesc lang="en">Addresses of the nodes for replication</shortdesc>
+<shortdesc lang="en">Replication addresses of the nodes</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="replication" required="0" reloadable="1">
 <longdesc lang="en">
-semi-sync: a commit returns only after a replica has received it, without a silent fallback; when a replica is lost,
-commits wait until it is back or the cluster knows that it is off. async: a commit does not wait, and a failover may lose
-the last ones.
+semi-sync: semi-synchronous replication. A commit returns only after a replica has received the transaction, and the
+server never falls back to asynchronous replication silently. When a replica is lost, commits wait until it is back or
+the cluster knows that it is down; see also alone_after.
+
+async: asynchronous replication. A commit does not wait for a replica, and a failover may lose the most recent
+transactions.
 </longdesc>
-<shortdesc lang="en">Kind of replication</shortdesc>
+<shortdesc lang="en">Replication mode: semi-sync or async</shortdesc>
 <content type="string" default="semi-sync"/>
 </parameter>
 <parameter name="loss" required="0" reloadable="1">
 <longdesc lang="en">
-What to do when nothing proves that a candidate has every transaction that was acknowledged to a client. never: refuse the
-promotion and name the nodes that are needed; with replication=async there is no such proof, and only a survivor that
-does not say what it has is waited for. bounded: promote the best node that can be reached, and record what is not proven.
+What to do when the agent cannot prove that a promotion candidate has every transaction whose commit was confirmed to a
+client.
+
+never: refuse the promotion and report which nodes are needed. With replication=async no such proof is possible, so the
+promotion waits only for a surviving node that has not reported its position.
+
+bounded: promote the best reachable node, and record what could not be proven.
 </longdesc>
-<shortdesc lang="en">never or bounded</shortdesc>
+<shortdesc lang="en">Data loss policy: never or bounded</shortdesc>
 <content type="string" default="never"/>
 </parameter>
 <parameter name="on_divergence" required="0" reloadable="1">
 <longdesc lang="en">
-What follows when a node has data that the primary does not have. quarantine: it serves nobody and is not promoted until an
-administrator has looked. rebuild: it also gets a copy of another node's data, as by baton rebuild, one node at a time. Its own
-data are kept in .baton/old in the data directory; while they are there, and where there is no room for both, it waits for an
-administrator.
+What to do when a node has data that the primary does not have (errant transactions).
+
+quarantine: the node serves no clients and is not promoted until an administrator has resolved the problem.
+
+rebuild: the node is quarantined and then reseeded automatically from another node, as by `baton rebuild`, one node at a
+time. Its old data is kept in .baton/old in the data directory. If old data is already there, or the disk has no room
+for both copies, the node waits for an administrator.
 </longdesc>
-<shortdesc lang="en">quarantine or rebuild</shortdesc>
+<shortdesc lang="en">Errant transaction policy: quarantine or rebuild</shortdesc>
 <content type="string" default="quarantine"/>
 </parameter>
 <parameter name="event_scheduler" required="0" reloadable="1">
 <longdesc lang="en">
-Whether the primary runs events. The scheduler is off on every other node, because an event writes with the privileges
-of its definer, read-only or not. An event that was created on another primary is disabled on this one until somebody
-enables it with ALTER EVENT.
+Whether the event scheduler runs on the primary. It is always off on the other nodes, because an event writes with its
+definer's privileges even on a read-only server. An event that was created on another primary stays disabled on this one
+until you enable it with ALTER EVENT.
 </longdesc>
-<shortdesc lang="en">Run events on the primary</shortdesc>
+<shortdesc lang="en">Run scheduled events on the primary</shortdesc>
 <content type="boolean" default="false"/>
 </parameter>
 <parameter name="max_lag" required="0" reloadable="1">
 <longdesc lang="en">
-A replica further behind is named by `baton status`, is promoted only if none within the limit is left, and loses its reader
-attribute. It goes on acknowledging: what it has received counts.
+A replica that lags by more than this is reported by `baton status`, loses its reader attribute, and is promoted only if
+no replica within the limit is left. It still acknowledges transactions as a semi-synchronous replica, because that
+depends on what it has received, not on what it has applied. A duration such as 500ms, 5s or 2min; a plain number means
+seconds.
 </longdesc>
-<shortdesc lang="en">Greatest lag of a replica</shortdesc>
+<shortdesc lang="en">Maximum replication lag</shortdesc>
 <content type="string" default="60s"/>
 </parameter>
 <parameter name="max_slave_lag" required="0" reloadable="1">
 <longdesc lang="en">
-Understood for configurations written for ocf:heartbeat:mysql.
+Alias of max_lag, accepted for compatibility with ocf:heartbeat:mysql.
 </longdesc>
-<shortdesc lang="en">Older name of max_lag</shortdesc>
+<shortdesc lang="en">Alias of max_lag</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="trusted_accounts" required="0" reloadable="1">
 <longdesc lang="en">
-Users, or accounts as user@host, that may write to a read-only MariaDB and are known not to: validate-all does not name them.
+Database users, as user or user@host and separated by spaces, that have the privilege to write to a read-only MariaDB
+server but are trusted not to. The validate-all action does not report them.
 </longdesc>
-<shortdesc lang="en">Accounts that may bypass read_only</shortdesc>
+<shortdesc lang="en">Users that may bypass read_only</shortdesc>
 <content type="string" default=""/>
 </parameter>
 <parameter name="reader_attribute" required="0" reloadable="1">
 <longdesc lang="en">
-Name of a node attribute for the rules of an address that readers use: set to 1 where reads are served by the primary or by a
-healthy replica within max_lag, to 0 elsewhere. Empty: the attribute "readable" is set if a constraint uses it, at most a
-minute after the constraint was added. Otherwise none is set, and failovers are a little quicker.
+Name of a node attribute for the location rules of a reader virtual IP. It is 1 on the primary and on healthy replicas
+within max_lag, and 0 on other nodes.
+
+If this parameter is empty, the attribute "readable" is set only if a constraint uses it, at most one minute after the
+constraint was added. Otherwise no attribute is set, which makes failover slightly faster.
 </longdesc>
-<shortdesc lang="en">Node attribute for readers</shortdesc>
+<shortdesc lang="en">Node attribute for read traffic</shortdesc>
 <content type="string" default=""/>
 </parameter>
 <parameter name="alone_after" required="0" reloadable="1">
 <longdesc lang="en">
-How long commits wait for an acknowledgement that does not come, while the replicas cannot be reached but are not known to be
-off. After that the primary runs alone and its monitor says so, until a replica acknowledges again. No confirmed transaction is
-lost by that, but meanwhile no other node can be promoted unless it has everything.
+How long commits wait for a semi-synchronous acknowledgement while the replicas are unreachable but not known to be
+down. After that the primary falls back to asynchronous replication, and its monitor reports this until a replica
+acknowledges again. The fallback itself loses no committed transaction, but while it lasts another node can be promoted
+only if it has every transaction. A duration such as 500ms, 5s or 2min; a plain number means seconds.
 </longdesc>
-<shortdesc lang="en">Longest wait for an acknowledgement</shortdesc>
+<shortdesc lang="en">Wait before falling back to asynchronous replication</shortdesc>
 <content type="string" default="20s"/>
 </parameter>
 <parameter name="apply_stall_timeout" required="0" reloadable="1">
 <longdesc lang="en">
-A promotion first applies the relay log. If no transaction is committed for this long, the promotion is refused and tried again
-later. Empty: it waits up to the timeout of the promote operation, which suits large transactions.
+A promotion first applies the relay log. If no transaction is committed for this long, the promotion is refused and
+retried later. If empty, the promotion waits up to the timeout of the promote operation, which suits large transactions.
+A duration such as 500ms, 5s or 2min; a plain number means seconds.
 </longdesc>
-<shortdesc lang="en">Longest time without progress in a promotion</shortdesc>
+<shortdesc lang="en">Timeout for a stalled relay log during promotion</shortdesc>
 <content type="string" default=""/>
 </parameter>
 <parameter name="hang_timeout" required="0" reloadable="1">
 <longdesc lang="en">
-A server that does not answer within this time is reported as failed.
+A server that does not respond within this time is reported as failed. A duration such as 500ms, 5s or 2min; a plain
+number means seconds.
 </longdesc>
-<shortdesc lang="en">Longest silence of a server</shortdesc>
+<shortdesc lang="en">Timeout for an unresponsive server</shortdesc>
 <content type="string" default="3s"/>
 </parameter>
 <parameter name="write_timeout" required="0" reloadable="1">
 <longdesc lang="en">
-Each monitor of a primary writes one row that is not replicated. If that is not done within this time, or within half of what the monitor may take, the disk hangs, and the primary is reported as failed. A demotion kills a server that has not finished its writes, and rolled back those of the sessions that were ended, after this time.
+Each monitor of the primary writes one row that is not replicated. If the write does not finish within this time, or
+within half of the monitor's timeout if that is shorter, the disk is considered hung and the primary is reported as
+failed. A demotion also waits this long for the server to finish its writes and to roll back those of terminated
+sessions, and then kills the server. A duration such as 500ms, 5s or 2min; a plain number means seconds.
 </longdesc>
-<shortdesc lang="en">Longest time that a primary may take to write</shortdesc>
+<shortdesc lang="en">Timeout for the primary's write check</shortdesc>
 <content type="string" default="5s"/>
 </parameter>
 </parameters>
