@@ -15,15 +15,15 @@ RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGH
 .DEFAULT_GOAL := help
 .PHONY: help build check audit test demo bench soak install stage packages test-versions test-more clean $(BINARY)
 
-help: ## this text
+help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
 
-build: $(BINARY) ## the static binary, in target/
+build: $(BINARY) ## build the static binary in target/
 
 $(BINARY):
 	cargo build --release
 
-check: ## the fast inner loop: format, lints, unit and contract tests; no cluster; installs what is missing
+check: ## quick checks without a cluster: format, lints, unit and contract tests; installs missing tools
 	tests/setup check
 	cargo fmt --check
 	rustfmt --check --edition 2024 src/cloud/*.rs src/fence/backend/*.rs src/fence/backend/*/mod.rs
@@ -31,17 +31,17 @@ check: ## the fast inner loop: format, lints, unit and contract tests; no cluste
 	cargo test --bins --test contract --test metadata --test tidy
 
 # Advisories need a database from the network: cargo deny check advisories
-audit: ## licences, duplicates and sources of the dependencies (deny.toml); installs cargo-deny if it is missing
+audit: ## check the licences, duplicates and sources of dependencies (deny.toml); installs cargo-deny if missing
 	cargo deny --version >/dev/null 2>&1 || cargo install --locked cargo-deny@0.20.2
 	cargo deny check bans licenses sources
 
-test: ## every test, on real clusters too; installs what is missing
+test: ## run the test suite, including tests on real clusters; installs missing tools
 	tests/run
 
-demo: ## a real failover under load, four times, with its timeline; installs what is missing
+demo: ## show four real failovers under load, each with its timeline; installs missing tools
 	tests/demo $(ARGS)
 
-bench: ## throughput beside other setups (docs/performance.md), what a client sees of each fault, and what the agents cost
+bench: ## measure throughput against other setups, client downtime for each fault, and the agents' overhead
 	tests/setup bench
 	$(MAKE) --no-print-directory stage
 	cargo test --quiet --test cluster -- --repeat 5 server-killed power-off switchover server-frozen
@@ -51,7 +51,7 @@ bench: ## throughput beside other setups (docs/performance.md), what a client se
 	tests/rebuild-speed
 	tests/bench/run
 
-soak: ## FAULTS=n faults and as many administrators' commands in random order (SEED=s: the same again), until a promise is broken: then the lab is kept
+soak: ## inject FAULTS=n random faults and as many admin commands (SEED=s repeats a run); keeps the lab if a guarantee is violated
 	tests/setup
 	$(MAKE) --no-print-directory stage
 	cargo test --quiet --test cluster -- soak $(or $(FAULTS),100) $(SEED) $(ARGS)
@@ -61,7 +61,7 @@ soak: ## FAULTS=n faults and as many administrators' commands in random order (S
 put  = set -e; for file in $(2); do install -m $(1) $$file $(3)/.new; mv -fT $(3)/.new $(3)/$$(basename $$file); done
 link = ln -sfr $(SBIN)/baton $(dir $(1)).new && mv -fT $(dir $(1)).new $(1)
 
-install: $(BINARY) ## the binary, its links, metadata, manual, examples and docs under DESTDIR
+install: $(BINARY) ## install the binary, its links, metadata, man pages, examples, docs and licence notices under DESTDIR
 	install -d $(SBIN) $(AGENTS) $(UNITS) $(SHARE)/baton/ocf-metadata $(DOC)/docs $(DOC)/crm-examples
 	$(call put,755,$(BINARY),$(SBIN))
 	$(call link,$(AGENTS)/mysql)
@@ -75,21 +75,21 @@ install: $(BINARY) ## the binary, its links, metadata, manual, examples and docs
 	$(call put,644,docs/*.md docs/*.svg,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)
 
-stage: ## the tree that `make install` makes, for the lab
+stage: ## run `make install` into stage/, for the lab
 	rm -rf $(STAGE)
 	$(MAKE) install DESTDIR=$(CURDIR)/$(STAGE)
 
-packages: stage ## a .deb and an .rpm of that tree, in target/packages; installs what is missing
+packages: stage ## build a .deb and an .rpm in target/packages; installs missing tools
 	tests/setup packages
 	packaging/build
 
-test-versions: ## the server and replication tests on MySQL 8.0 and 8.4 and MariaDB 10.11 and 11.8; installs what is missing
+test-versions: ## run the server and replication tests on MySQL 8.0 and 8.4 and MariaDB 10.11 and 11.8; installs missing tools
 	tests/setup
 	for on in 'with-mysql 8.0' 'with-mysql 8.4' 'in-lab bookworm' 'in-lab trixie'; do tests/$$on server --quiet && tests/$$on replication --quiet || exit; done
 	for flavour in bookworm trixie; do tests/in-lab $$flavour on_mariadb --quiet || exit; done
 	tests/with-mysql 8.0 on_mysql --quiet
 
-test-more: packages test-versions ## what `make test` leaves out: other server versions, more acts and tests with MySQL, gigabytes, more set-ups, packages on a running cluster (FROM=commit: the older version)
+test-more: packages test-versions ## run what `make test` omits: other server versions, more scenarios and MySQL tests, large data sets, more setup tests, package upgrades on a running cluster (FROM=commit: the older version)
 	tests/in-lab sid replication --quiet decisions:: observation::
 	tests/in-lab trixie replication statements:: --ignored
 	tests/with-mysql 8.4 replication statements:: --ignored

@@ -7,11 +7,11 @@ section: database
 maintainer: baton maintainers <maintainers@baton.invalid>
 license: Apache-2.0
 description: |-
-  replicated MySQL and MariaDB servers under Pacemaker
-  baton passes the write role of a replicated MySQL or MariaDB server from node
-  to node under Pacemaker, and loses nothing on the way. It is the database
-  agent, the floating address, the fencing plugin, and the administrator's
-  command.
+  high availability for MySQL and MariaDB under Pacemaker
+  baton provides automatic failover for replicated MySQL and MariaDB servers.
+  By default it promotes only a replica that has every committed transaction.
+  The package contains the OCF resource agents for the database and its virtual
+  IP, a fence agent, and the baton administration command.
 contents:
   - src: ${TREE}
     dst: /
