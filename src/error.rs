@@ -27,9 +27,9 @@ pub(crate) enum Error {
     Os { doing: String, source: std::io::Error },
     #[error("`{command}` {outcome}")]
     Command { command: String, outcome: String },
-    #[error("{waiting_for} did not happen within {}", seconds(*.after))]
+    #[error("gave up waiting for {waiting_for} after {}", seconds(*.after))]
     Timeout { waiting_for: String, after: Duration },
-    #[error("server refused the connection: too many connections (error {0}); it is alive")]
+    #[error("server refused the connection: too many connections (error {0}); it is still running")]
     TooManyConnections(u16),
     #[error("{statement}: server error {code}: {message}")]
     Sql {
@@ -42,7 +42,7 @@ pub(crate) enum Error {
     /// Somebody listens there.
     #[error("server at {address}: no answer in time while {doing}")]
     Silent { address: String, doing: String },
-    #[error("unexpected answer from {from}: {got}")]
+    #[error("unexpected response from {from}: {got}")]
     Unexpected { from: String, got: String },
     /// Stored state that is corrupt, or has a format that this build does not know.
     #[error("{place} is unreadable ({why})")]

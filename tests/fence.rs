@@ -142,7 +142,7 @@ fn a_name_that_moves_while_it_is_switched_proves_nothing() {
         fencing.join().unwrap()
     });
     assert_eq!(ended.code(), 1, "{}", ended.stdout);
-    assert!(ended.stderr.contains("has another name now"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("deleted or renamed"), "{}", ended.stderr);
 }
 
 #[test]
@@ -362,7 +362,7 @@ fn an_unknown_word_proves_nothing_and_is_quoted() {
 fn a_process_that_is_left_contradicts_exited() {
     let state = r#"{"Status":"exited","Running":false,"Paused":false,"Restarting":false,"Pid":42}"#;
     let text = nothing_is_proven(&Engine::answering("200 OK", Engine::container(state)));
-    assert!(text.contains("contradiction"), "{text}");
+    assert!(text.contains("contradictory state"), "{text}");
 }
 
 #[test]

@@ -88,7 +88,7 @@ impl Client {
             (Some(file), _) => files::read_secret("token_file", file)?,
             (None, Some(token)) => token.to_owned(),
             (None, None) => {
-                let allowed = format!("must name a file with a token for the API of {}", conventions.name);
+                let allowed = format!("must name a file that contains an API token for {}", conventions.name);
                 return Err(Error::parameter("token_file", "", allowed));
             }
         };
@@ -99,7 +99,7 @@ impl Client {
         let url = access.url.unwrap_or(conventions.url);
         let server = Server::at("api_url", url, &trust)?;
         if !server.is_private() {
-            let allowed = "must begin with https://, or everybody on the way could read the token";
+            let allowed = "must begin with https://, because plain HTTP would expose the token";
             return Err(Error::parameter("api_url", url, allowed));
         }
         Ok(Client {
@@ -141,7 +141,7 @@ impl Client {
             return Ok(Some(()));
         }
         Err(Failure::Final(Error::State(format!(
-            "{}'s action {} ({}) ended with \"{}\"; its console says why",
+            "{} action {} ({}) finished with status \"{}\"; see the provider's console for the cause",
             self.conventions.name, action.id, action.kind, action.status
         ))))
     }
@@ -170,7 +170,7 @@ impl Client {
         body: Option<&[u8]>,
         deadline: Deadline,
     ) -> Answer<T> {
-        let asked = format!("{} to {} {target}", self.conventions.name, method.word());
+        let asked = format!("{} for {} {target}", self.conventions.name, method.word());
         let headers = [("Authorization", self.authorization.as_str())];
         let request = Request {
             method,
@@ -210,7 +210,7 @@ impl Client {
         match response.status {
             401 | 403 => Failure::Final(Error::NoPermission {
                 what: asked.to_owned(),
-                hint: format!("{said}; check the token in token_file: is it valid, and may it do this?"),
+                hint: format!("{said}; check that the token in token_file is valid and has the required permissions"),
             }),
             404 => Failure::Missing(error),
             429 => Failure::Later(wait(response), error),
@@ -238,7 +238,7 @@ pub(super) fn pages<T>(mut page: impl FnMut(u32) -> Answer<(Vec<T>, bool)>) -> A
 pub(super) fn number(id: &str) -> Answer<u64> {
     let wrong = |_| {
         Failure::Final(Error::State(format!(
-            "\"{id}\" is no machine's id: it must be a number"
+            "\"{id}\" is not a valid server ID: it must be a number"
         )))
     };
     id.parse().map_err(wrong)

@@ -47,7 +47,7 @@ impl Metadata {
 
     fn unexpected(&self, target: &str, response: &Response) -> Error {
         Error::Unexpected {
-            from: format!("the metadata service at {} to GET {target}", self.server.name()),
+            from: format!("the metadata service at {} for GET {target}", self.server.name()),
             got: format!("status {}: {}", response.status, response.excerpt()),
         }
     }

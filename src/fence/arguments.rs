@@ -72,7 +72,7 @@ fn from_lines(text: &str) -> Given {
     {
         let Some((name, value)) = line.split_once('=') else {
             // Not repeated: the line might be half of a password.
-            warnings.push("a line on stdin has no \"=\"; ignored".to_owned());
+            warnings.push("ignoring a line on stdin that has no \"=\"".to_owned());
             continue;
         };
         let (name, value) = (name.trim(), unquoted(value.trim()));
@@ -109,8 +109,8 @@ fn from_arguments(arguments: &[String]) -> Result<Given> {
                 values.set(name, value);
                 if matches!(option.kind, Kind::Secret(_)) {
                     warnings.push(format!(
-                        "{name} on the command line can be read by every user of this machine: use a file, a script or \
-                         stdin"
+                        "{name} on the command line is visible to every user of this host: pass it in a file, from a \
+                         script or on stdin"
                     ));
                 }
             }
@@ -130,7 +130,7 @@ pub(crate) fn manual() -> Command {
 fn command() -> Command {
     let mut command = Command::new("fence_baton")
         .version(env!("CARGO_PKG_VERSION"))
-        .about("Switches a node off and proves it")
+        .about("Power off a node and verify that it is off")
         .override_usage("fence_baton [OPTION]...\n       fence_baton <FILE (lines such as power_timeout=20)")
         .max_term_width(100);
     for option in options::all() {

@@ -36,7 +36,7 @@ impl LoggedDevice<'_> {
     }
 
     pub(crate) fn switch(&mut self, plug: &str, to: State, deadline: Deadline) -> Result<()> {
-        let asked = format!("order {} for {plug}", to.word());
+        let asked = format!("power {} {plug}", to.word());
         self.ask(
             &asked,
             |()| "accepted".to_owned(),

@@ -8,27 +8,28 @@ use quick_xml::escape::{escape, partial_escape};
 use super::backend;
 use super::options::{self, Action, FenceOption, Kind};
 
-const PURPOSE: &str = "Switches a node off and proves it";
+const PURPOSE: &str = "Power off a node and verify that it is off";
 
 const ABOUT: &str = "\
-fence_baton switches nodes off through the device that powers them, and proves it: \"off\" is a state that the device \
-itself reports, twice in a row, for all plugs of the node at the same time. An error, an unknown plug, an unknown word or \
-an accepted order is never taken for off.
+fence_baton fences a node by powering it off, and verifies the result. A node counts as off only when the fence device \
+reports all of its plugs as off at the same time, twice in a row. An error, an unknown plug, an unknown state or an \
+accepted power command never counts as off.
 
-A reboot has succeeded as soon as off is proven. Switching on again is ordered then, but the cluster does not wait for the \
-node, and the fencing does not fail if it stays off.
+A reboot succeeds as soon as power-off is verified. The agent then requests power-on, but the cluster does not wait for \
+the node, and fencing does not fail if the node stays off.
 
-Every wait is bounded by power_timeout, login_timeout and shell_timeout, also when Pacemaker runs the agent. Keep delay, \
-plus power_timeout, plus twice the longer of login_timeout and shell_timeout, below pcmk_off_timeout and \
-pcmk_reboot_timeout (60 seconds unless set). A power_timeout of 0 is an hour, one of login_timeout or shell_timeout the \
-default; no time may be longer than an hour.
+Every wait is limited by power_timeout, login_timeout and shell_timeout, even when Pacemaker runs the agent. Keep the sum \
+of delay, power_timeout and twice the longer of login_timeout and shell_timeout below pcmk_off_timeout and \
+pcmk_reboot_timeout (60 seconds by default). A value of 0 means one hour for power_timeout, and the default for \
+login_timeout and shell_timeout. No duration may exceed one hour.
 
-A node with several power supplies has several plugs, as in pcmk_host_map=\"node1:1,2;node2:3,4\": all are off at the same \
-time before any is switched on.
+A node with redundant power supplies has several plugs, as in pcmk_host_map=\"node1:1,2;node2:3,4\". All of them are off \
+at the same time before any is powered on again.
 
-The exit status is 0 for success and 1 for every failure; of \"status\", it is 0 if a plug is on, and 2 if all are off.
+The exit status is 0 for success and 1 for any failure. For \"status\", it is 0 if any plug is on and 2 if all are off.
 
-\"fence_baton --action=diag\" goes through everything that a fencing would need, switches nothing, and says what would fail.";
+\"fence_baton --action=diag\" checks everything that fencing needs, without changing the power state, and reports what \
+would fail.";
 
 /// What the agent is for, and what each backend is for: a text of several paragraphs.
 pub(super) fn about() -> String {

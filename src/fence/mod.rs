@@ -197,7 +197,7 @@ fn diagnose(options: &Options, device: &mut LoggedDevice<'_>) -> Answer {
         report.add("device", Ok(warning));
     }
     if options.plugs.is_empty() {
-        report.add("plugs", Ok("none named, so none was looked at: add plug=".to_owned()));
+        report.add("plugs", Ok("none specified, so none was checked: add plug=".to_owned()));
     }
     for plug in &options.plugs {
         let state = device.status(plug, within()).and_then(Status::settled);
@@ -234,7 +234,7 @@ impl Report {
     fn answer(self) -> Answer {
         let warning = match self.failed {
             0 => None,
-            count => Some(format!("{count} findings would keep a fencing from succeeding")),
+            count => Some(format!("{count} problems would prevent fencing")),
         };
         Answer {
             code: u8::from(self.failed > 0),

@@ -172,7 +172,7 @@ fn order_on(device: &mut LoggedDevice<'_>, plug: &str, limits: &Limits, deadline
         deadline.pause(pause);
         result = device.switch(plug, State::On, deadline);
     }
-    result.during(format!("{plug} is off, but switching it on again failed"))
+    result.during(format!("{plug} is off, but powering it on again failed"))
 }
 
 /// Whether asking again is pointless: the device or this configuration said no for good.
@@ -263,7 +263,7 @@ impl Outlet<'_> {
     }
 
     fn purpose(&self, goal: &Goal) -> String {
-        format!("proof that {} is {}", self.plug, goal.state.word())
+        format!("confirmation that {} is {}", self.plug, goal.state.word())
     }
 
     /// Why the goal was not reached in time.

@@ -25,7 +25,7 @@ pub(crate) fn read(name: &str, values: &Values, deadline: Deadline) -> Result<Op
         return Err(Error::parameter(
             &script,
             &given,
-            "must be an absolute path of a program",
+            "must be the absolute path of an executable",
         ));
     }
     // Never shown, neither the secret nor what else the program says.
@@ -33,7 +33,7 @@ pub(crate) fn read(name: &str, values: &Values, deadline: Deadline) -> Result<Op
         .run(deadline)
         .during(script.as_str())?;
     if !output.status.success() {
-        let text = format!("{script} {} ended with {}", path.display(), output.status);
+        let text = format!("{script} {} failed with {}", path.display(), output.status);
         return Err(Error::State(text));
     }
     Ok(Some(output.stdout.trim_end().to_owned()))

@@ -120,7 +120,7 @@ impl Listener {
             return Ok(None);
         };
         let to = address(link.index, ETHERTYPE_ARP)?;
-        let socket = packet_socket(&format!("listening for another owner of {ip}"), Some(&to))?;
+        let socket = packet_socket(&format!("listening for an address conflict on {ip}"), Some(&to))?;
         let own = route::own_hardware(netlink)?;
         Ok(Some(Listener {
             socket,
@@ -134,7 +134,7 @@ impl Listener {
     /// Asks all hosts on the link who has the address; returns the hardware address of another owner.
     pub(crate) fn other_owner(&self, deadline: Deadline) -> Result<Option<Hardware>> {
         let probe = frame::probe(self.ip, self.from);
-        let what = format!("a question for another owner of {}", self.ip);
+        let what = format!("an ARP probe for {}", self.ip);
         for wait in PROBE_WAITS {
             send(&self.socket, &probe, &self.to, &what, deadline.within(QUEUE_LIMIT))?;
             let found = self.receive(deadline.within(Duration::from_millis(wait)))?;
@@ -147,7 +147,7 @@ impl Listener {
 
     /// Receives until another host claims the address, or until the deadline.
     fn receive(&self, deadline: Deadline) -> Result<Option<Hardware>> {
-        let doing = || format!("listening for another owner of {}", self.ip);
+        let doing = || format!("listening for an address conflict on {}", self.ip);
         let mut buffer = [0; 128];
         loop {
             match socket::recv(self.socket.as_raw_fd(), &mut buffer, MsgFlags::MSG_DONTWAIT) {

@@ -105,7 +105,7 @@ impl Config {
             config.label(nic)?;
         }
         if config.is_link_local() && config.nic.is_none() {
-            let allowed = "is needed for a link-local address: every interface has that network";
+            let allowed = "is required for a link-local address, because every interface has that network";
             return Err(Error::parameter("nic", "", allowed));
         }
         Ok(config)
@@ -125,7 +125,7 @@ impl Config {
         };
         let whole = format!("{interface}:{label}");
         if whole.len() > NAME_MAX || label.contains(|c: char| c == '/' || c == ':' || c.is_whitespace()) {
-            let allowed = format!("\"{whole}\" must have at most {NAME_MAX} characters, no blank and no slash");
+            let allowed = format!("\"{whole}\" must have at most {NAME_MAX} characters and no spaces or slashes");
             return Err(Error::parameter("iflabel", label, allowed));
         }
         Ok(Some(whole))
@@ -176,7 +176,7 @@ fn cloud(params: Params<'_>) -> Result<Option<Settings>> {
         return Err(Error::parameter("provider", provider, allowed));
     }
     if params.text("token_file").is_none() {
-        let allowed = format!("must name a file with a token for the API of {provider}, readable by root only");
+        let allowed = format!("must name a file that contains an API token for {provider}, readable by root only");
         return Err(Error::parameter("token_file", "", allowed));
     }
     Ok(Some(Settings {
@@ -199,7 +199,7 @@ fn unicast(params: Params<'_>) -> Result<IpAddr> {
         return Err(Error::parameter(
             "ip",
             &ip.to_string(),
-            "must be the address of one host",
+            "must be a unicast host address",
         ));
     }
     Ok(ip)
@@ -258,7 +258,7 @@ pub(crate) fn announce_to(text: &str) -> Result<AnnounceTo> {
             "gateway" => announce_to.gateway = true,
             "neighbours" => announce_to.neighbours = true,
             host => announce_to.hosts.push(host.parse().map_err(|_| {
-                let allowed = "must be a list of gateway, neighbours and addresses of hosts";
+                let allowed = "must be a list of gateway, neighbours and host IP addresses";
                 Error::parameter("announce_to", text, allowed)
             })?),
         }

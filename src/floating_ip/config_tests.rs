@@ -201,7 +201,7 @@ fn a_namespace_is_a_name() {
 #[test]
 fn what_is_left_out_is_refused_by_name_with_a_reason() {
     for (name, value, reason) in [
-        ("lvs_support", "true", "virtual server"),
+        ("lvs_support", "true", "LVS real servers"),
         ("lvs_ipv6_addrlabel", "yes", "preferred_lft=0"),
         ("clusterip_hash", "sourceip", "multicast"),
         ("clusterip_firewall", "nft", "multicast"),

@@ -12,7 +12,7 @@ pub(crate) fn reset(ip: IpAddr) {
         Ok(0) => {}
         Ok(count) => log::info(&format!("{count} connections to {ip} were reset")),
         Err(error) => log::warning(&format!(
-            "connections to {ip} are not reset, and clients notice the move only when they send something: {error}"
+            "cannot reset connections to {ip}, so clients notice the move only when they next send data: {error}"
         )),
     }
 }

@@ -73,40 +73,40 @@ impl Reason {
             Reason::Stray(found, Some(link)) => {
                 let found = at(found);
                 format!(
-                    "found {found}, which this agent did not put there, but the network of {ip} is on {}; remove that \
-                     copy, or set nic if it is where the address belongs",
+                    "found {found}, which this agent did not add, but the network of {ip} is on {}; remove that \
+                     address, or set nic if it is on the right interface",
                     name(*link)
                 )
             }
             Reason::Stray(found, None) => format!(
-                "found {}, which this agent did not put there and where it cannot be announced; remove that copy, or set nic \
-                 if it is where the address belongs",
+                "found {}, which this agent did not add and cannot announce on that interface; remove that address, \
+                 or set nic if it is on the right interface",
                 at(found)
             ),
             Reason::OtherPrefix { found, wanted } => format!("found {}, but cidr_netmask is {wanted}", at(found)),
             Reason::Several(found) => {
                 let all: Vec<String> = found.iter().map(&mut at).collect();
-                format!("found {} copies of one address: {}", found.len(), all.join(", "))
+                format!("the virtual IP is configured {} times: {}", found.len(), all.join(", "))
             }
             Reason::Renamed(found) => format!(
                 "found {}, but no interface is named {nic}: was it renamed? Set nic to its new name before the next start",
                 at(found)
             ),
             Reason::AdminDown(link) => format!(
-                "interface {0} is switched off; if that is not intended: ip link set {0} up",
+                "interface {0} is administratively down; to bring it up, run: ip link set {0} up",
                 name(*link)
             ),
             Reason::NoCarrier(link) => format!(
-                "interface {} has no carrier: nobody can reach {ip} there; check cable, switch port or bond",
+                "interface {} has no carrier, so {ip} is unreachable on it; check the cable, switch port or bond",
                 name(*link)
             ),
             Reason::Unready(link, word) => format!(
-                "interface {} is {word}: nobody can reach {ip} there; check what it is built on",
+                "interface {} is {word}, so {ip} is unreachable on it; check its underlying devices",
                 name(*link)
             ),
             Reason::Duplicate(found) => format!(
-                "{} is not used, because another host answers for it: find that host by its hardware address \
-                 (`ip neighbour` on a third host), then clean up this resource",
+                "{} failed duplicate address detection because another host answers for it: find that host by its MAC \
+                 address (`ip neighbour` on a third host), then clean up this resource",
                 at(found)
             ),
             Reason::NicMissing => format!("no interface of this node is named {nic}; `ip link` lists them"),

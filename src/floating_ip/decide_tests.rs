@@ -346,7 +346,7 @@ fn every_reason_names_the_address_or_the_interface_and_the_way_out() {
     );
     assert_eq!(
         text(Reason::Several(vec![AT, Place { link: 3, prefix: 32 }])),
-        "found 2 copies of one address: 10.0.0.100/24 on eth2, 10.0.0.100/32 on eth3"
+        "the virtual IP is configured 2 times: 10.0.0.100/24 on eth2, 10.0.0.100/32 on eth3"
     );
     assert!(text(Reason::AdminDown(2)).contains("ip link set eth2 up"));
     assert!(text(Reason::NicMissing).contains("ens3"));

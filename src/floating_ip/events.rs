@@ -19,7 +19,7 @@ pub(crate) struct Events {
 impl Events {
     /// Receives the changes that happen from now on.
     pub(crate) fn open() -> Result<Events> {
-        let failed = |errno| Error::os("listening for changes of addresses", errno);
+        let failed = |errno| Error::os("subscribing to address changes", errno);
         let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
         let protocol = SockProtocol::NetlinkRoute;
         let socket = socket::socket(AddressFamily::Netlink, SockType::Raw, flags, protocol).map_err(failed)?;
@@ -31,14 +31,14 @@ impl Events {
     pub(crate) fn wait(&self, deadline: Deadline) -> Result<()> {
         match deadline.ready(&self.socket, PollFlags::POLLIN) {
             Err(error) if error.kind() == std::io::ErrorKind::TimedOut => return Ok(()),
-            result => result.map_err(|error| Error::os("waiting for a change of addresses", error))?,
+            result => result.map_err(|error| Error::os("waiting for an address change", error))?,
         }
         let mut buffer = [0; 8192];
         loop {
             match socket::recv(self.socket.as_raw_fd(), &mut buffer, MsgFlags::empty()) {
                 Ok(_) | Err(Errno::ENOBUFS | Errno::EINTR) => {}
                 Err(Errno::EAGAIN) => return Ok(()),
-                Err(errno) => return Err(Error::os("reading a change of addresses", errno)),
+                Err(errno) => return Err(Error::os("reading an address change", errno)),
             }
         }
     }

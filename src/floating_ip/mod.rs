@@ -68,7 +68,7 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
             match repeat::main(rest) {
                 Ok(()) => ExitCode::SUCCESS,
                 Err(error) => {
-                    log::warning(&format!("announcing ended early: {error}"));
+                    log::warning(&format!("announcements stopped early: {error}"));
                     ExitCode::FAILURE
                 }
             }
@@ -87,7 +87,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         Action::ReloadAgent => Ok(Outcome::SUCCESS),
         Action::Promote | Action::Demote | Action::Notify | Action::MetaData => Ok(Outcome::because(
             OcfCode::ErrUnimplemented,
-            format!("an address has no action {}", action.name()),
+            format!("the floating-ip agent does not support the action {}", action.name()),
         )),
     }
 }
@@ -115,7 +115,7 @@ fn means_absent(error: &Error) -> bool {
 fn start(context: &Context) -> Result<Outcome> {
     // A mistyped value must not keep the address from moving, if the default can take its place.
     let config = checked(context, Strictness::RefuseAll).or_else(|wrong| {
-        log::warning(&format!("{wrong}; until that is corrected, defaults count"));
+        log::warning(&format!("{wrong}; using defaults until that is corrected"));
         checked(context, Strictness::WithoutReloadable)
     })?;
     locate(context)?;
@@ -165,13 +165,13 @@ fn monitor(context: &Context) -> Result<Outcome> {
         Err(error) => error,
     };
     let (outcome, meanwhile) = match Config::from(context.parameters(Strictness::WithoutReloadable)) {
-        Ok(config) => (look(&config)?, "defaults count"),
-        Err(_) => (Outcome::SUCCESS, "nothing else is looked at"),
+        Ok(config) => (look(&config)?, "defaults are used"),
+        Err(_) => (Outcome::SUCCESS, "other checks are skipped"),
     };
     if outcome.code != OcfCode::Success || context.probe {
         return Ok(outcome);
     }
-    let text = format!("{ip} is here, but {wrong}; until that is corrected, {meanwhile}");
+    let text = format!("{ip} is on this node, but {wrong}; until that is corrected, {meanwhile}");
     Ok(Outcome::because(OcfCode::Degraded, text))
 }
 
@@ -180,8 +180,8 @@ fn validate(context: &Context) -> Result<Outcome> {
     let config = checked(context, Strictness::RefuseAll)?;
     if let Some(provider) = provider::open(&config)?.filter(|provider| !provider.cloud.metadata_has_addresses()) {
         log::warning(&format!(
-            "{} does not tell its machines which addresses they have: configure a second monitor with OCF_CHECK_LEVEL=10, \
-             or an address that is routed elsewhere goes unnoticed",
+            "the metadata service of {} does not report where a virtual IP is routed: configure a second monitor with \
+             OCF_CHECK_LEVEL=10 to detect that it is routed to another server",
             provider.cloud.name()
         ));
     }
@@ -215,7 +215,7 @@ fn checked(context: &Context, strictness: Strictness) -> Result<Config> {
         Some(several) if several > 1 => Err(Error::parameter(
             "clone-max",
             &several.to_string(),
-            "must not be set: an address belongs to one node at a time; make it a primitive without a clone around it",
+            "must not be set: a virtual IP runs on one node at a time; configure it as a primitive, not as a clone",
         )),
         Some(_) | None => Ok(config),
     }

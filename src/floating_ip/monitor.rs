@@ -51,7 +51,7 @@ fn check_network(context: &Context, config: &Config, netlink: &mut Netlink, link
         .unwrap_or_else(|error| Some(error.to_string()));
     match trouble {
         None => Outcome::SUCCESS,
-        Some(text) => Outcome::because(OcfCode::Degraded, format!("{} is here, but {text}", config.ip)),
+        Some(text) => Outcome::because(OcfCode::Degraded, format!("{} is on this node, but {text}", config.ip)),
     }
 }
 
@@ -75,7 +75,7 @@ fn other_owner(context: &Context, config: &Config, netlink: &mut Netlink, link: 
     };
     Ok(listener.other_owner(context.deadline)?.map(|other| {
         format!(
-            "also on another host with hardware address {}: find that host and remove the address there",
+            "also on another host with MAC address {}: find that host and remove the IP address from it",
             frame::hardware_text(other)
         )
     }))

@@ -45,26 +45,27 @@ pub(crate) const PARAMS: &[Param] = &[
 const UNSUPPORTED: [(&str, &str); 7] = [
     (
         "lvs_support",
-        "is not supported: a virtual server's real nodes keep the address on lo for good, which is no floating address; \
-         use ocf:heartbeat:IPaddr2 for it",
+        "is not supported: LVS real servers keep the address on lo permanently, so it does not move between nodes; \
+         use ocf:heartbeat:IPaddr2 for LVS",
     ),
     (
         "lvs_ipv6_addrlabel",
-        "is not supported: address labels belong to the virtual servers of IPaddr2; to keep the address from being a \
+        "is not supported: address labels are part of the LVS support of IPaddr2; to keep the virtual IP from being a \
          source address, set preferred_lft=0",
     ),
     (
         "lvs_ipv6_addrlabel_value",
-        "is not supported: see lvs_ipv6_addrlabel; to keep the address from being a source address, set preferred_lft=0",
+        "is not supported: see lvs_ipv6_addrlabel; to keep the virtual IP from being a source address, set \
+         preferred_lft=0",
     ),
     ("clusterip_hash", LOAD_SHARING),
     ("clusterip_firewall", LOAD_SHARING),
     ("unique_clone_address", LOAD_SHARING),
     ("mac", LOAD_SHARING),
 ];
-const LOAD_SHARING: &str = "is not supported: one address shared by several nodes at the same time needs a multicast \
-    hardware address, which routers ignore, and the iptables target that it used is gone from the kernel; run one address \
-    for each node, or a load balancer";
+const LOAD_SHARING: &str = "is not supported: sharing one IP address between several nodes needs a multicast MAC \
+    address, which routers ignore, and an iptables target that was removed from the kernel; use one virtual IP per \
+    node, or a load balancer";
 
 pub(crate) fn refuse_unsupported(params: Params<'_>) -> Result<()> {
     for (name, why) in UNSUPPORTED {

@@ -68,7 +68,7 @@ fn serialize(deadline: Deadline) -> Option<Lock> {
     let taken = files::private_directory(directory).and_then(|()| {
         deadline
             .within(Duration::from_secs(5))
-            .poll("the end of another stop", Duration::from_millis(5), || {
+            .poll("another stop action to finish", Duration::from_millis(5), || {
                 Lock::try_take(&path)
             })
     });

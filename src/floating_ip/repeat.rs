@@ -39,7 +39,8 @@ pub(crate) fn launch(first: Announcer, repeats: &[Duration], announce_to: &Annou
 
 /// The announcer; `arguments` are those that [`launch`] wrote.
 pub(crate) fn main(arguments: &[String]) -> Result<()> {
-    let wrong = || Error::State("the arguments of the announcer are not those that start writes".to_owned());
+    let wrong =
+        || Error::State("the announcer was called with invalid arguments; only the start action may run it".to_owned());
     let [ip, link, times, announce_to] = arguments else {
         return Err(wrong());
     };

@@ -100,7 +100,7 @@ fn unready_reason(state: State) -> Option<&'static str> {
     match state {
         State::NotPresent => Some("missing a component"),
         State::LowerLayerDown => Some("down at a lower layer"),
-        State::Testing => Some("in a test"),
+        State::Testing => Some("in testing mode"),
         State::Dormant => Some("dormant"),
         _ => None,
     }

@@ -75,7 +75,10 @@ pub(super) fn reset_at_private_address(context: &Context, config: &Config, reset
 /// Whether the address is on this machine, and whether the cloud still routes it here.
 pub(super) fn monitor(context: &Context, config: &Config, copies: &[Address], settings: &Settings) -> Result<Outcome> {
     let unknown = |error: Error| {
-        let text = format!("whether {} is still routed here is not known: {error}", config.ip);
+        let text = format!(
+            "cannot determine whether {} is still routed to this node: {error}",
+            config.ip
+        );
         Outcome::because(OcfCode::Degraded, text)
     };
     let provider = match provider::open(config) {
@@ -96,7 +99,12 @@ pub(super) fn monitor(context: &Context, config: &Config, copies: &[Address], se
         return Ok(local);
     }
     let name = provider.cloud.name();
-    let elsewhere = || Outcome::because(OcfCode::NotRunning, format!("{name} does not route {} here", config.ip));
+    let elsewhere = || {
+        Outcome::because(
+            OcfCode::NotRunning,
+            format!("{name} does not route {} to this node", config.ip),
+        )
+    };
     match provider
         .metadata_says_here(config.ip, context.deadline)
         .map_err(Error::from)
@@ -121,7 +129,7 @@ pub(super) fn monitor(context: &Context, config: &Config, copies: &[Address], se
 fn marker(ip: IpAddr) -> Result<PathBuf> {
     // Not /proc/self: this thread may have entered another namespace than the process.
     let namespace = Path::new("/proc/thread-self/ns/net");
-    let metadata = std::fs::metadata(namespace).map_err(|error| Error::file("cannot look at", namespace, error))?;
+    let metadata = std::fs::metadata(namespace).map_err(|error| Error::file("cannot inspect", namespace, error))?;
     Ok(Path::new(files::RUN_DIRECTORY).join(format!("routed-{ip}@{}", metadata.ino())))
 }
 

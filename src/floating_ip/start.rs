@@ -35,7 +35,7 @@ pub(super) fn start(context: &Context, config: &Config) -> Result<Outcome> {
         Placement::Nowhere(reason) => return refused(reason, &mut netlink),
     };
     let link = route::link(&mut netlink, place.link)?
-        .ok_or_else(|| Error::State(format!("interface {} has just vanished", place.link)))?;
+        .ok_or_else(|| Error::State(format!("interface {} has just disappeared", place.link)))?;
     if let Some(reason) = decide::unusable(&link, config.check_link) {
         return refused(reason, &mut netlink);
     }
@@ -86,12 +86,12 @@ impl Start<'_> {
             announcer.broadcast(deadline)?;
         }
         let misplaced = |copy: &Address| !place.holds(copy);
-        remove::remove(&mut self.netlink, ip, misplaced, deadline).during("removing misplaced copies")?;
+        remove::remove(&mut self.netlink, ip, misplaced, deadline)
+            .during("removing the virtual IP from other interfaces")?;
         match addresses::copies(&mut self.netlink, ip)?.as_slice() {
             [only] if place.holds(only) => Ok(announcer),
             other => Err(Error::State(format!(
-                "{ip}/{} should now be on {} and nowhere else, but the kernel lists {} copies: something else manages \
-                 it too",
+                "{ip}/{} should now be on {} only, but the kernel lists it {} times: other software also manages it",
                 place.prefix,
                 self.link.name,
                 other.len()
@@ -107,13 +107,15 @@ impl Start<'_> {
         let name = &self.link.name;
         if self.link.infiniband {
             return Err(Error::State(format!(
-                "interface {name} is InfiniBand, where baton cannot announce an address: name another interface (nic), or \
-                 use ocf:heartbeat:IPaddr2 there"
+                "interface {name} is InfiniBand, on which baton cannot announce a virtual IP: set nic to another \
+                 interface, or use ocf:heartbeat:IPaddr2"
             )));
         }
         let announcer = Announcer::open(&mut self.netlink, self.config.ip, &self.link, &self.config.announce_to)?;
         if announcer.is_none() {
-            log::info(&format!("interface {name} has no neighbours: nothing to announce"));
+            log::info(&format!(
+                "interface {name} does not use ARP or neighbour discovery: nothing to announce"
+            ));
         }
         Ok(announcer)
     }
@@ -125,8 +127,8 @@ impl Start<'_> {
         match listener.other_owner(self.context.deadline)? {
             None => Ok(()),
             Some(other) => Err(Error::State(format!(
-                "{} is in use: a host on the network of {} with hardware address {} answers for it; find that host and \
-                 remove the address there",
+                "{} is in use: a host on the network of {} with MAC address {} answers for it; find that host and \
+                 remove the IP address from it",
                 self.config.ip,
                 self.link.name,
                 frame::hardware_text(other)
@@ -170,9 +172,9 @@ impl Start<'_> {
             remove::remove(&mut self.netlink, ip, |copy| place.holds(copy), deadline)?;
             if attempt == ATTEMPTS || deadline.remaining() < PAUSE {
                 return Err(Error::State(format!(
-                    "{ip} is in use: another host on the network of {} answers for it ({attempt} attempts); find that host \
-                     by its hardware address (`ip neighbour show {ip}` on a third host) and remove the address there; if \
-                     the last owner is always fenced before this start, set nodad=true",
+                    "{ip} is in use: another host on the network of {} answers for it ({attempt} attempts); find that \
+                     host by its MAC address (`ip neighbour show {ip}` on a third host) and remove the IP address \
+                     from it; if the previous node is always fenced before this start, set nodad=true",
                     self.link.name
                 )));
             }
@@ -220,13 +222,13 @@ fn passes_detection(
             Some(Dad::Optimistic) if optimistic.expired() => return Ok(true),
             Some(Dad::Optimistic) => optimistic,
             Some(Dad::Tentative) if context.deadline.expired() => {
-                let waiting_for = format!("the end of duplicate address detection for {ip}");
+                let waiting_for = format!("the result of duplicate address detection for {ip}");
                 return Err(context.deadline.timeout(waiting_for));
             }
             Some(Dad::Tentative) => context.deadline,
             None => {
                 return Err(Error::State(format!(
-                    "{ip} was removed during its start: something else manages it too"
+                    "{ip} was removed while it was starting: other software also manages it"
                 )));
             }
         };

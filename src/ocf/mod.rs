@@ -176,7 +176,7 @@ fn watch(action: Action, last_moment: Deadline) {
     let name = action.name();
     std::thread::spawn(move || {
         last_moment.pause(last_moment.remaining());
-        let why = format!("{name} is held up beyond its deadline and gives up; the log says in which phase");
+        let why = format!("{name} exceeded its deadline and was aborted; the log shows in which phase");
         // Pacemaker logs it; the log itself may be what holds us up.
         exit_reason(&why);
         std::process::exit(OcfCode::ErrGeneric.number().into());

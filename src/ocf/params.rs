@@ -90,7 +90,7 @@ impl Param {
             Kind::Path => "must be an absolute path".to_owned(),
             Kind::Integer => "must be a whole number, 0 or greater".to_owned(),
             Kind::Boolean | Kind::BooleanOr(_) => "must be true or false".to_owned(),
-            Kind::Time => "must be a time such as 500ms, 5s or 2min".to_owned(),
+            Kind::Time => "must be a duration such as 500ms, 5s or 2min".to_owned(),
             Kind::Choice(words) => format!("must be one of: {}", words.join(", ")),
             Kind::Port => "must be a port, 1 to 65535".to_owned(),
             Kind::Assignments => "must be a list of node=address".to_owned(),
@@ -141,7 +141,7 @@ impl<'a> Params<'a> {
     /// What somebody believes to be set and is not.
     pub(crate) fn mistake(&self) -> Option<String> {
         let wrong = self.check().err();
-        let wrong = wrong.map(|error| format!("{error}; until that is corrected, its default counts"));
+        let wrong = wrong.map(|error| format!("{error}; using its default until that is corrected"));
         wrong.or_else(|| self.unknown())
     }
 
@@ -152,10 +152,8 @@ impl<'a> Params<'a> {
         let name = self.env.parameters().find(|name| !known.contains(name))?;
         let distances = known.iter().map(|known| (strsim::osa_distance(known, name), known));
         let near = distances.min().filter(|(distance, _)| *distance <= 3);
-        let hint = near.map_or(String::new(), |(_, near)| format!("; is {near} meant?"));
-        Some(format!(
-            "parameter {name} has no effect: this agent has none of that name{hint}"
-        ))
+        let hint = near.map_or(String::new(), |(_, near)| format!("; did you mean {near}?"));
+        Some(format!("unknown parameter {name} has no effect{hint}"))
     }
 
     /// The text of a parameter, its default if not given; none when both are empty.
@@ -304,10 +302,10 @@ mod tests {
             assert_eq!(mistake(fine, "7"), None);
         }
         let hint = |name, hint: &str| assert!(mistake(name, "7").unwrap().ends_with(hint));
-        hint("OCF_RESKEY_max_lg", "; is max_lag meant?");
-        hint("OCF_RESKEY_colour", "none of that name");
+        hint("OCF_RESKEY_max_lg", "; did you mean max_lag?");
+        hint("OCF_RESKEY_colour", "unknown parameter colour has no effect");
         let wrong = mistake("OCF_RESKEY_max_lag", "soon").unwrap();
-        assert!(wrong.contains("max_lag=\"soon\"") && wrong.ends_with("its default counts"));
+        assert!(wrong.contains("max_lag=\"soon\"") && wrong.ends_with("using its default until that is corrected"));
     }
 
     #[test]

@@ -105,17 +105,17 @@ impl Command {
         if result.is_err() {
             let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
             // A program that waits for a disk which does not answer cannot end, and is left alone.
-            let _ = Deadline::after(REAP).poll("the end of a killed program", STEP, || self.status(&mut child));
+            let _ = Deadline::after(REAP).poll("a killed process to exit", STEP, || self.status(&mut child));
         }
         result
     }
 
     fn finish(&self, child: &mut Child, mut input: &[u8], deadline: Deadline) -> Result<Output> {
-        let unreadable = |error| self.failed(format!("cannot be read: {error}"));
+        let unreadable = |error| self.failed(format!("produced output that cannot be read: {error}"));
         let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
         loop {
             feed(&mut child.stdin, &mut input)
-                .map_err(|error| self.failed(format!("cannot be given its input: {error}")))?;
+                .map_err(|error| self.failed(format!("did not accept its input: {error}")))?;
             // First: what the program wrote before its end is in the pipes then.
             let status = self.status(child)?;
             drain(child.stdout.as_mut(), &mut stdout).map_err(unreadable)?;
@@ -128,7 +128,7 @@ impl Command {
                 });
             }
             if deadline.expired() {
-                return Err(self.failed(format!("did not end within {}", seconds(deadline.age()))));
+                return Err(self.failed(format!("did not finish within {}", seconds(deadline.age()))));
             }
             deadline.pause(STEP);
         }
@@ -145,7 +145,7 @@ impl Command {
         if output.status.success() {
             return Ok(output.stdout);
         }
-        Err(self.failed(format!("ended with {}: {}", output.status, output.stderr.trim())))
+        Err(self.failed(format!("failed with {}: {}", output.status, output.stderr.trim())))
     }
 
     /// The command as it may be shown; it never contains a secret.
@@ -293,7 +293,7 @@ mod tests {
             .args(["-c", "sleep 60 & sleep 60"])
             .run(Deadline::after(Duration::from_millis(50)))
             .unwrap_err();
-        assert!(error.to_string().contains("did not end within"), "{error}");
+        assert!(error.to_string().contains("did not finish within"), "{error}");
         assert!(started.elapsed() < Duration::from_secs(5));
     }
 

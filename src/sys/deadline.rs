@@ -144,7 +144,10 @@ mod tests {
             Deadline::after(Duration::from_millis(5))
                 .poll("the server's answer", Duration::from_millis(2), || Ok(None));
         let text = result.unwrap_err().to_string();
-        assert!(text.starts_with("the server's answer did not happen within"), "{text}");
+        assert!(
+            text.starts_with("gave up waiting for the server's answer after"),
+            "{text}"
+        );
     }
 
     #[test]

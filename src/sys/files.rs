@@ -74,13 +74,13 @@ pub(crate) fn remove(path: &Path) -> Result<()> {
 
 /// How many free bytes the file system of this path has for accounts other than root.
 pub(crate) fn free_space(path: &Path) -> Result<u64> {
-    let system = statvfs(path).map_err(|errno| Error::file("cannot ask for free space", path, errno.into()))?;
+    let system = statvfs(path).map_err(|errno| Error::file("cannot get the free space", path, errno.into()))?;
     Ok(system.blocks_available().saturating_mul(system.fragment_size()))
 }
 
 /// How many bytes the file system of this path has in all.
 pub(crate) fn size_of_disk(path: &Path) -> Result<u64> {
-    let system = statvfs(path).map_err(|errno| Error::file("cannot ask for the size", path, errno.into()))?;
+    let system = statvfs(path).map_err(|errno| Error::file("cannot get the size", path, errno.into()))?;
     Ok(system.blocks().saturating_mul(system.fragment_size()))
 }
 
@@ -110,8 +110,8 @@ pub(crate) fn read_secret(parameter: &str, path: &Path) -> Result<String> {
     let me = nix::unistd::geteuid().as_raw();
     if mode & 0o077 != 0 || !(metadata.uid() == 0 || metadata.uid() == me) {
         return Err(refused(format!(
-            "the file has mode {mode:04o} and owner {}, others could read the password; it must be mode 0600 and owned \
-             by root: chown root:root and chmod 600 it",
+            "the file has mode {mode:04o} and owner {}, so other users could read the password; it must be mode 0600 \
+             and owned by root: run chown root:root and chmod 600 on it",
             metadata.uid()
         )));
     }

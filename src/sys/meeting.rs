@@ -107,7 +107,7 @@ impl<T: Send + 'static> Listener<T> {
         let socket = socket.and_then(|socket| socket.set_nonblocking(true).map(|()| socket));
         let (server, fingerprint) = tls::one_time_server()?;
         Ok(Listener {
-            socket: socket.map_err(|error| Error::os(format!("listening at port {PORT}"), error))?,
+            socket: socket.map_err(|error| Error::os(format!("listening on port {PORT}"), error))?,
             server,
             fingerprint,
             greeting_timeout: GREETING,

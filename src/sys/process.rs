@@ -163,7 +163,7 @@ pub(crate) fn lock_holder(path: &Path) -> Result<Option<Process>> {
     let file = match files::open_regular(path) {
         Ok(file) => file,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(Error::file("cannot look at the lock of", path, error)),
+        Err(error) => return Err(Error::file("cannot inspect the lock of", path, error)),
     };
     let mut lock = libc::flock {
         l_type: libc::F_WRLCK as i16,
@@ -181,7 +181,8 @@ pub(crate) fn lock_holder(path: &Path) -> Result<Option<Process>> {
     match Process::read(lock.l_pid) {
         Some(process) => Ok(Some(process)),
         None => Err(Error::State(format!(
-            "{} is locked by process {}, which cannot be seen from here (another container?): end it by hand",
+            "{} is locked by process {}, which is not visible from here (is it in another container?): stop it \
+             manually",
             path.display(),
             lock.l_pid
         ))),

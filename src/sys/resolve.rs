@@ -29,7 +29,7 @@ pub(crate) fn addresses(host: &str, port: u16, deadline: Deadline) -> Result<Vec
     let found = getent(&["--", "ahosts", host], half).or_else(|_| getent(&["--", "ahostsv4", host], deadline));
     match found {
         Ok(found) if found.is_empty() => {
-            let unknown = std::io::Error::other(format!("neither {HOSTS} nor a name server tells its address"));
+            let unknown = std::io::Error::other(format!("the name was not found in {HOSTS} or in DNS"));
             Err(Error::os(format!("looking up {host}"), unknown))
         }
         Ok(found) => Ok(found.into_iter().map(|ip| SocketAddr::new(ip, port)).collect()),

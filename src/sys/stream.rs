@@ -51,7 +51,7 @@ impl Command {
         };
         // A program that takes no more has ended, and says why.
         let (read, _) = relay(stdin, |chunk| fill(from, chunk));
-        read.map_err(|error| self.failed(format!("got half of its input: {error}")))?;
+        read.map_err(|error| self.failed(format!("received only part of its input: {error}")))?;
         running.finish(self, deadline)
     }
 
@@ -126,10 +126,10 @@ impl Running {
     }
 
     fn finish(mut self, command: &Command, deadline: Deadline) -> Result<()> {
-        let status = deadline.poll("the end of a program", STEP, || {
+        let status = deadline.poll("a process to exit", STEP, || {
             self.child
                 .try_wait()
-                .map_err(|error| Error::os("waiting for a program", error))
+                .map_err(|error| Error::os("waiting for a process", error))
         })?;
         if status.success() {
             return Ok(());
@@ -137,7 +137,7 @@ impl Running {
         let words = self.words.recv_timeout(STEP * 10).unwrap_or_default();
         let last: Vec<&str> = words.lines().rev().take(3).collect();
         let last: Vec<&str> = last.into_iter().rev().collect();
-        Err(command.failed(format!("ended with {status}: {}", last.join(" | "))))
+        Err(command.failed(format!("failed with {status}: {}", last.join(" | "))))
     }
 
     /// Ends the program in good order, or by force when time is up.
@@ -146,9 +146,7 @@ impl Running {
             nix::unistd::Pid::from_raw(self.child.id().cast_signed()),
             nix::sys::signal::Signal::SIGTERM,
         );
-        let ended = deadline.poll("the end of a program", STEP, || {
-            Ok(self.child.try_wait().ok().flatten())
-        });
+        let ended = deadline.poll("a process to exit", STEP, || Ok(self.child.try_wait().ok().flatten()));
         drop(ended);
     }
 }

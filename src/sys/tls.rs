@@ -76,7 +76,7 @@ impl Trust {
         let provider = Arc::new(ring::default_provider());
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
-            .map_err(|error| Error::State(format!("TLS cannot be set up: {error}")))?;
+            .map_err(|error| Error::State(format!("cannot set up TLS: {error}")))?;
         let builder = if self.anybody || self.pin.is_some() {
             let verifier = Pinned {
                 pin: self.pin,
@@ -93,7 +93,7 @@ impl Trust {
                 let secret = PrivateKeyDer::from_pem_slice(&bytes(key)?).map_err(|_| not_pem(key, "private key"))?;
                 builder.with_client_auth_cert(chain, secret).map_err(|error| {
                     Error::State(format!(
-                        "{} does not fit {}: {error}",
+                        "{} does not match {}: {error}",
                         key.display(),
                         certificate.display()
                     ))
@@ -107,7 +107,7 @@ impl Trust {
         let bundle = match &self.ca {
             Some(path) => path.as_path(),
             None => system_bundle().ok_or_else(|| Error::NotInstalled {
-                what: "a file of certificate authorities".to_owned(),
+                what: "a CA bundle".to_owned(),
                 hint: format!("install ca-certificates (looked for {})", SYSTEM_BUNDLES.join(", ")),
             })?,
         };
@@ -115,7 +115,7 @@ impl Trust {
         // A bundle may have certificates that this library cannot read.
         let (added, _) = store.add_parsable_certificates(certificates(bundle)?);
         if added == 0 {
-            return Err(not_pem(bundle, "certificate of an authority"));
+            return Err(not_pem(bundle, "CA certificate"));
         }
         Ok(store)
     }
@@ -126,7 +126,7 @@ impl Trust {
 /// # Errors
 /// When none can be made.
 pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
-    let failed = |error: String| Error::State(format!("cannot make a certificate: {error}"));
+    let failed = |error: String| Error::State(format!("cannot generate a certificate: {error}"));
     let made = rcgen::generate_simple_self_signed(["baton".to_owned()]).map_err(|error| failed(error.to_string()))?;
     let certificate = made.cert.der().clone();
     let fingerprint = Fingerprint::of(&certificate);
@@ -147,7 +147,7 @@ pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
 /// When there are no random numbers.
 pub(crate) fn self_signed(name: &str) -> Result<String> {
     let made = rcgen::generate_simple_self_signed([name.to_owned()]);
-    let made = made.map_err(|error| Error::State(format!("cannot make a certificate: {error}")))?;
+    let made = made.map_err(|error| Error::State(format!("cannot generate a certificate: {error}")))?;
     Ok(made.cert.pem() + &made.signing_key.serialize_pem())
 }
 
@@ -173,7 +173,7 @@ fn bytes(path: &Path) -> Result<Vec<u8>> {
 }
 
 fn not_pem(path: &Path, what: &str) -> Error {
-    Error::State(format!("{} holds no usable {what} in PEM form", path.display()))
+    Error::State(format!("{} contains no usable {what} in PEM format", path.display()))
 }
 
 /// Accepts one certificate, or any. The server must still prove that it has the key.

@@ -92,7 +92,7 @@ fn an_unknown_machine_or_a_refused_token_is_not_off() {
         }
         let refused = cloud.ask("off", "102", "token_file=\npassword=wrong");
         assert_eq!(refused.code(), 1);
-        assert!(refused.stderr.contains("check the token"), "{}", refused.stderr);
+        assert!(refused.stderr.contains("check that the token"), "{}", refused.stderr);
         for option in ["ssl_insecure=1", "ssl_pin=00"] {
             assert_eq!(cloud.ask("off", "102", option).code(), 1, "{option} is not ignored");
         }
@@ -126,13 +126,17 @@ fn a_name_of_two_machines_is_no_plug() {
         for action in ["off", "status", "reboot"] {
             let ended = cloud.ask(action, "db2", "");
             assert_eq!(ended.code(), 1, "{action}");
-            assert!(ended.stderr.contains("use the id as plug"), "{}", ended.stderr);
+            assert!(
+                ended.stderr.contains("use the server ID as the plug"),
+                "{}",
+                ended.stderr
+            );
         }
         assert!(cloud.is_on(103));
         let monitor = cloud.ask("monitor", "", "");
         assert_eq!(monitor.code(), 0);
         assert!(
-            monitor.stderr.contains("several machines have the name db2"),
+            monitor.stderr.contains("several servers are named db2"),
             "{}",
             monitor.stderr
         );
@@ -160,7 +164,7 @@ fn a_name_that_moves_while_it_is_switched_proves_nothing() {
             fencing.join().unwrap()
         });
         assert_eq!(ended.code(), 1, "{}", ended.stdout);
-        assert!(ended.stderr.contains("was machine 102"), "{}", ended.stderr);
+        assert!(ended.stderr.contains("was server 102"), "{}", ended.stderr);
     }
 }
 
@@ -271,7 +275,11 @@ fn who_is_being_switched_off_does_not_shoot_back() {
         });
         let ended = cloud.ask("off", "102", "");
         assert_eq!(ended.code(), 1);
-        assert!(ended.stderr.contains("does not shoot back"), "{}", ended.stderr);
+        assert!(
+            ended.stderr.contains("refusing to fence another node"),
+            "{}",
+            ended.stderr
+        );
         assert!(ended.took < Duration::from_secs(10));
         assert!(cloud.is_on(102));
         assert_eq!(cloud.fake.world().asked(cloud.words.off), 0);
@@ -315,7 +323,7 @@ fn diag_says_who_this_node_is() {
         let ended = cloud.ask("diag", "102,db9", "");
         assert_eq!(ended.code(), 1);
         for line in [
-            "this node is machine 101 there",
+            "this node is server 101",
             "list: 2 plugs",
             "102: on",
             "db9: cannot be fenced",

@@ -36,7 +36,7 @@ impl Ended {
             assert!(only_warnings, "{words}");
         }
         let timeout = words.contains("timed out") || words.contains("timeout");
-        assert!(!timeout || words.contains("did not happen within"), "{words}");
+        assert!(!timeout || words.contains("gave up waiting for"), "{words}");
         self.code
     }
 }

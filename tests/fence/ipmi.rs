@@ -131,7 +131,7 @@ fn a_board_says_what_it_is_and_names_no_node() {
     assert_eq!(board.ask("list", "").stdout, "127.0.0.1,\n");
     let diag = board.ask("diag", "");
     assert_eq!(diag.code(), 0);
-    assert!(diag.stdout.contains("speaks IPMI 2.0"), "{}", diag.stdout);
+    assert!(diag.stdout.contains("supports IPMI 2.0"), "{}", diag.stdout);
     assert_eq!(board.orders(), "");
 }
 
@@ -156,7 +156,7 @@ fn who_may_not_switch_switches_nothing() {
         ("password=wrong", "check ip, username, password and cipher"),
         ("username=nobody", "check ip, username, password and cipher"),
         ("username=guest\nprivlvl=user\npower_timeout=10", "check privlvl"),
-        ("plug=n1,n2", "must be one node"),
+        ("plug=n1,n2", "must be a single node"),
         ("cipher=0", "1 or greater"),
     ] {
         let ended = board.ask("off", &format!("power_timeout=2\n{more}"));

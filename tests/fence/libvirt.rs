@@ -131,9 +131,9 @@ fn domains_are_switched_whatever_state_they_are_in() {
 fn a_domain_that_is_unknown_or_a_number_is_not_off() {
     let host = Host::start();
     for (plug, word) in [
-        ("nobody", "no proof that the node is off"),
-        ("1", "no mere number"),
-        ("+1", "no mere number"),
+        ("nobody", "does not prove that the node is off"),
+        ("1", "not a numeric domain ID"),
+        ("+1", "not a numeric domain ID"),
     ] {
         for action in ["off", "status", "reboot", "monitor"] {
             let ended = host.ask(action, plug, "");

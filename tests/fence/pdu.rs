@@ -138,7 +138,7 @@ impl Agent {
         // On a busy machine, even a ready agent may need more than a second.
         for seconds in 1.. {
             let ended = self.ask("monitor", "", &format!("login_timeout={seconds}"));
-            if ended.stderr.is_empty() || ended.stderr.contains("calls itself") {
+            if ended.stderr.is_empty() || ended.stderr.contains("identifies itself as") {
                 return;
             }
             let log = std::fs::read_to_string(self.directory.path().join("log")).unwrap_or_default();

@@ -33,7 +33,7 @@ fn an_unknown_system_is_not_off() {
     let emulator = Emulator::start("");
     for (plug, word) in [
         ("bbbbbbbb-0000-0000-0000-000000000001", "has no system"),
-        ("../Managers/1", "must be a system's id"),
+        ("../Managers/1", "must be a system ID"),
         // The emulator leads from a name to an id; a link of a board is never followed.
         ("000001", "status 307"),
     ] {
@@ -164,7 +164,7 @@ fn what_a_board_says_wrongly_proves_nothing_and_is_quoted() {
                 200,
                 r##"{"@odata.type":"#Chassis.v1_5_0.Chassis","Id":"1","PowerState":"Off"}"##.to_owned(),
             ),
-            "a Chassis with the id 1",
+            "a Chassis with ID 1",
         ),
         (always(200, r#"{"Id":"1","PowerState":"Off"}"#.to_owned()), "odata.type"),
         (always(200, "<html>Please wait</html>".to_owned()), "Please wait"),
@@ -173,8 +173,8 @@ fn what_a_board_says_wrongly_proves_nothing_and_is_quoted() {
             "The BMC is busy",
         ),
         (always(500, String::new()), "status 500"),
-        (always(401, String::new()), "check username and password"),
-        (always(404, String::new()), "no proof that the node is off"),
+        (always(401, String::new()), "check username, password"),
+        (always(404, String::new()), "does not prove that the node is off"),
         (always(200, system("PoweringOff")), "last seen: on"),
     ] {
         let ended = off_at(&board, "");

@@ -45,7 +45,7 @@ fn every_version_is_understood() {
         assert_eq!(pdu.ask("list", "", &access).stdout.lines().count(), 8, "{version}");
         let wrong = pdu.ask("off", "9", &access);
         assert_eq!(wrong.code(), 1, "{version}");
-        assert!(wrong.stderr.contains("has no outlet"), "{}", wrong.stderr);
+        assert!(wrong.stderr.contains("has no such outlet"), "{}", wrong.stderr);
         assert!(wrong.took < Duration::from_secs(5), "{:?}", wrong.took);
     }
 }
@@ -59,7 +59,7 @@ fn what_is_no_pdu_is_refused_in_every_version() {
             let ended = agent.ask(action, "1", &access);
             assert_eq!(ended.code(), 1, "{action} {access}");
             assert!(
-                ended.stderr.contains("calls itself .1.3.6.1.4.1.8072"),
+                ended.stderr.contains("identifies itself as .1.3.6.1.4.1.8072"),
                 "{}",
                 ended.stderr
             );
@@ -72,8 +72,8 @@ fn what_is_no_pdu_is_refused_in_every_version() {
 fn who_is_not_let_in_is_told_so_without_a_secret() {
     let pdu = Agent::playing(&RPDU);
     for (configuration, word) in [
-        (V1.replace("writer", "reader"), "does not let us switch it"),
-        (V2.replace("writer", "reader"), "does not let us switch it"),
+        (V1.replace("writer", "reader"), "denies access to it"),
+        (V2.replace("writer", "reader"), "denies access to it"),
         (V3.replace("signing", "wrong"), "Authentication failure"),
         (V3.replace("fence", "nobody"), "Unknown user name"),
         // A line that was broken in two: net-snmp repeats what it does not understand.
@@ -127,7 +127,7 @@ fn a_pdu_that_is_late_wrong_or_stuck_is_not_believed_too_early() {
     pdu.set("6", "7");
     let odd = pdu.ask("off", "6", "power_timeout=2");
     assert_eq!(odd.code(), 1);
-    assert!(odd.stderr.contains("7 for the state"), "{}", odd.stderr);
+    assert!(odd.stderr.contains("state 7 for outlet"), "{}", odd.stderr);
     assert_eq!(pdu.ask("status", "6", "").code(), 1);
 }
 

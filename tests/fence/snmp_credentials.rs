@@ -58,7 +58,7 @@ fn every_form_of_credentials_switches_the_outlet() {
     }
     let log = std::fs::read_to_string(log).unwrap();
     assert!(
-        log.contains("order off for 1: accepted") && !log.contains("secret"),
+        log.contains("power off 1: accepted") && !log.contains("secret"),
         "{log}"
     );
 }

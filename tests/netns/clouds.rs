@@ -230,13 +230,13 @@ fn what_does_not_pass_ends_the_start_at_once_and_leaves_nothing() {
         };
         check(" /v", says(401, "{}"), 4, "token_file");
         check(" /v", says(403, "{}"), 4, "token_file");
-        check(" /v", says(404, "{}"), 1, "knows no such address");
+        check(" /v", says(404, "{}"), 1, "does not know this IP address");
         check("POST", says(422, invalid), 1, "droplet_id is invalid");
         let later = Wrong::Says(429, vec![("retry-after", "3600".to_owned())], String::new());
         check(" /v", later, 1, "status 429");
         droplet.fake.world().actions_fail = true;
         let run = droplet.run("start", &[("CRM_meta_timeout", "5000")]);
-        run.ends_with(1).because("ended with");
+        run.ends_with(1).because("finished with status");
         assert_eq!(droplet.owner(), Some(102));
     });
 }
@@ -250,7 +250,7 @@ fn a_cloud_that_keeps_silent_cannot_hold_an_action() {
         droplet.fake.world().fails("metadata", Wrong::Silence);
     }
     let run = droplet.run("monitor", &[RECURRING, short]);
-    run.ends_with(190).because("is not known");
+    run.ends_with(190).because("cannot determine whether");
     droplet.fake.world().faults.clear();
     for _ in 0..4 {
         droplet.fake.world().fails(" /v2", Wrong::Silence);
@@ -258,7 +258,7 @@ fn a_cloud_that_keeps_silent_cannot_hold_an_action() {
     droplet
         .run("start", &[short])
         .ends_with(1)
-        .because("did not happen within");
+        .because("gave up waiting for");
     droplet.run("stop", &[short]).ends_with(0);
 }
 

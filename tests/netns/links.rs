@@ -93,7 +93,7 @@ fn an_interface_that_is_switched_off_stays_off() {
         ("check_link_status", "false"),
     ];
     let start = lan.a.agent("start", &parameters);
-    start.ends_with(1).because("interface eth0 is switched off");
+    start.ends_with(1).because("interface eth0 is administratively down");
     assert!(lan.a.copies(VIP).is_empty());
     assert!(!lan.a.ip("link show eth0").contains("UP"));
 }

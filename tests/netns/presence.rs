@@ -17,7 +17,7 @@ fn stop_removes_every_copy_on_every_interface_with_every_prefix() {
         lan.a.ip(&format!("addr add {copy}"));
     }
     let monitor = lan.a.agent("monitor", &[IP]);
-    monitor.ends_with(1).because("4 copies of one address");
+    monitor.ends_with(1).because("is configured 4 times");
     lan.a.agent("stop", &[IP]).ends_with(0);
     assert!(lan.a.copies(VIP).is_empty());
     assert_eq!(lan.a.copies("10.0.0.1"), ["eth0 24"]);
@@ -234,6 +234,6 @@ fn a_leftover_copy_where_no_route_leads_is_wrong_and_start_moves_it() {
     lan.a
         .agent("monitor", &[IP])
         .ends_with(1)
-        .because("cannot be announced");
+        .because("cannot announce on that interface");
     lan.a.agent("monitor", &[IP, ("nic", "lo")]).ends_with(0);
 }

@@ -12,11 +12,15 @@ use crate::sys::tls::{Fingerprint, Trust};
 /// The device's address or name, as configured, and the one address to talk to.
 pub(crate) fn found(values: &Values, usual_port: u16, deadline: Deadline) -> Result<(String, SocketAddr)> {
     let Some(host) = host(values)? else {
-        return Err(Error::parameter("ip", "", "must be the device's address or name"));
+        return Err(Error::parameter(
+            "ip",
+            "",
+            "must be the IP address or host name of the fence device",
+        ));
     };
     let port = values.number("ipport", 1)?.unwrap_or(usual_port);
     let address = addresses(values, &host, port, deadline)?.into_iter().next();
-    let address = address.ok_or_else(|| Error::parameter("ip", &host, "has no address"))?;
+    let address = address.ok_or_else(|| Error::parameter("ip", &host, "does not resolve to an IP address"))?;
     Ok((host, address))
 }
 
@@ -33,7 +37,7 @@ fn host(values: &Values) -> Result<Option<String>> {
         plugs => Err(Error::parameter(
             "plug",
             &plugs.join(","),
-            "must be one address, because port_as_ip is set",
+            "must be a single address when port_as_ip is set",
         )),
     }
 }
@@ -50,7 +54,7 @@ fn addresses(values: &Values, host: &str, port: u16, deadline: Deadline) -> Resu
         return Err(Error::parameter(
             "ip",
             host,
-            "has no address that inet4_only or inet6_only allows",
+            "does not resolve to an IP address that inet4_only or inet6_only allows",
         ));
     }
     Ok(addresses)
@@ -84,7 +88,13 @@ fn trust(values: &Values) -> Result<Trust> {
     let identity = match (values.path("ssl_cert"), values.path("ssl_key")) {
         (Some(certificate), Some(key)) => Some((certificate, key)),
         (None, None) => None,
-        (_, _) => return Err(Error::parameter("ssl_cert", "", "goes with ssl_key: set both or none")),
+        (_, _) => {
+            return Err(Error::parameter(
+                "ssl_cert",
+                "",
+                "must be used together with ssl_key: set both or neither",
+            ));
+        }
     };
     let pin = values.text("ssl_pin");
     Ok(Trust {
@@ -103,11 +113,13 @@ fn skips_verification(values: &Values) -> Result<bool> {
 pub(crate) fn warnings(values: &Values, server: &Server) -> Vec<String> {
     let mut warnings = Vec::new();
     if !server.is_private() {
-        warnings.push("ssl=0: whoever is on the way reads the password, and can switch every node".to_owned());
+        warnings.push(
+            "ssl=0 sends the password in clear text: anyone who intercepts it can power off every node".to_owned(),
+        );
     }
     if skips_verification(values).unwrap_or(false) && values.text("ssl_pin").is_none() {
-        let text =
-            "ssl_insecure believes everybody on the way: set ssl_pin to the fingerprint of the device's certificate";
+        let text = "ssl_insecure allows man-in-the-middle attacks: set ssl_pin to the fingerprint of the device's \
+             certificate instead";
         warnings.push(text.to_owned());
     }
     warnings

@@ -23,30 +23,32 @@ const OF_OTHERS: [&str; 3] = ["ssl_pin", "ssl_insecure", "ssl_cert"];
 
 pub(super) const BACKEND: Backend = Backend {
     names: cloud::NAMES,
-    about: "machines of these clouds. A plug is a machine's id or name: one of digits is always an id, and a name that \
-            several machines have is refused. A node that is being switched off itself does not shoot back. Give \
-            power_timeout more than the default: a cloud takes its time, and other orders to the same machine come first.",
+    about: "cloud servers. A plug is a server ID or name. A plug that consists of digits is always an ID, and a name \
+        that several servers share is rejected. To prevent a fence race, a node that is itself being powered off \
+        does not fence another node. Raise power_timeout above the default: cloud APIs are slow, and pending actions \
+        on the same server run first.",
     options: &[
         FenceOption::new(
             "token_file",
             Kind::Text("path"),
-            "File with the token of the API, mode 0600, owned by root; password and its sisters unless set (clouds)",
+            "File that contains the API token, mode 0600, owned by root; default: password, password_file or \
+             password_script (clouds)",
         ),
         FenceOption::new(
             "api_url",
             Kind::Text("url"),
-            "Where the API is, if not at its usual place (clouds)",
+            "Base URL of the API; default: the provider's public endpoint (clouds)",
         ),
         FenceOption::new(
             "metadata_url",
             Kind::Text("url"),
-            "Where a machine asks about itself (clouds)",
+            "URL of the instance metadata service (clouds)",
         )
         .default("http://169.254.169.254"),
         FenceOption::new(
             "state_dir",
             Kind::Text("path"),
-            "Directory that caches the API's addresses, for fencing while DNS is down (clouds)",
+            "Directory that caches the API's IP addresses, so that fencing works while DNS is down (clouds)",
         )
         .default("/var/lib/baton/fence"),
     ],
@@ -73,7 +75,7 @@ impl Machines {
     fn new(options: &Options, deadline: Deadline) -> Result<Machines> {
         let values = &options.values;
         let name = values.text("backend").unwrap_or_default();
-        let cloud = cloud::find(name).ok_or_else(|| Error::parameter("backend", name, "must be a cloud"))?;
+        let cloud = cloud::find(name).ok_or_else(|| Error::parameter("backend", name, "must be a cloud provider"))?;
         let api = let_in(cloud, values, deadline)?;
         let cache = values
             .path("state_dir")
@@ -96,7 +98,7 @@ impl Machines {
     fn ask<T>(&mut self, exchange: impl FnOnce(&dyn CloudApi) -> Answer<T>) -> Result<T> {
         if let Some(pause) = self.pause.filter(|pause| !pause.expired()) {
             let seconds = pause.remaining().as_secs() + 1;
-            return Err(self.unexpected(format!("too many requests, to be repeated in {seconds} s")));
+            return Err(self.unexpected(format!("too many requests (rate limit); retry in {seconds} s")));
         }
         exchange(self.api.as_ref()).map_err(|failure| {
             if let Failure::Later(wait, _) = &failure
@@ -119,8 +121,8 @@ impl Machines {
         let is_named = |machine: &Machine| self.cloud.is_id(plug) || machine.name == plug;
         now.filter(is_named).ok_or_else(|| {
             Error::State(format!(
-                "{plug} was machine {id} of {} a moment ago, which is gone or has another name now; that is no proof that \
-                 the node is off",
+                "{plug} was server {id} at {}, but that server has just been deleted or renamed; this does not prove \
+                 that the node is off",
                 self.cloud.name()
             ))
         })
@@ -129,7 +131,7 @@ impl Machines {
     fn find(&mut self, plug: &str, deadline: Deadline) -> Result<Machine> {
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte);
         if plug.is_empty() || !plug.bytes().all(plain) {
-            return Err(Error::parameter("plug", plug, "must be a machine's id or name"));
+            return Err(Error::parameter("plug", plug, "must be a server ID or name"));
         }
         if self.cloud.is_id(plug) {
             return self.by_id(plug, deadline)?.ok_or_else(|| self.missing(plug));
@@ -139,7 +141,7 @@ impl Machines {
         match (found.next(), found.next()) {
             (Some(machine), None) => Ok(machine),
             (Some(_), Some(_)) => Err(Error::State(format!(
-                "{} has several machines with the name {plug}: use the id as plug",
+                "{} has several servers named {plug}: use the server ID as the plug",
                 self.cloud.name()
             ))),
             (None, _) => Err(self.missing(plug)),
@@ -154,7 +156,7 @@ impl Machines {
         })?;
         match found {
             Some(machine) if machine.id != id => {
-                Err(self.unexpected(format!("machine {} where {id} was asked for", machine.id)))
+                Err(self.unexpected(format!("server {} instead of the requested server {id}", machine.id)))
             }
             other => Ok(other),
         }
@@ -162,8 +164,8 @@ impl Machines {
 
     fn missing(&self, plug: &str) -> Error {
         Error::State(format!(
-            "{} has no machine {plug} that this token may see; that is no proof that the node is off: check plug, \
-             pcmk_host_map and the token",
+            "{} has no server {plug} that is visible to this token; this does not prove that the node is off: check \
+             plug, pcmk_host_map and the token",
             self.cloud.name()
         ))
     }
@@ -190,12 +192,13 @@ impl Machines {
         match self.api.power_loss(&me, within).map_err(Error::from) {
             Ok(None) => Ok(()),
             Ok(Some(action)) => Err(Error::State(format!(
-                "this node (machine {me}) is being switched off itself: action {} ({}); it does not shoot back",
+                "this node (server {me}) is itself being powered off by action {} ({}); refusing to fence another \
+                 node",
                 action.id, action.kind
             ))),
             // What cannot be asked must not save the other one.
             Err(error) => {
-                journal::warn(&format!("cannot ask whether this node is being switched off: {error}"));
+                journal::warn(&format!("cannot check whether this node is being powered off: {error}"));
                 Ok(())
             }
         }
@@ -222,20 +225,16 @@ impl Machines {
 impl FenceDevice for Machines {
     fn describe(&mut self, deadline: Deadline) -> Result<String> {
         let me = match self.own_id(deadline) {
-            Some(me) => format!("this node is machine {me} there"),
-            None => "this node is not one of its machines".to_owned(),
+            Some(me) => format!("this node is server {me}"),
+            None => "this node is not one of its servers".to_owned(),
         };
         Ok(format!("{}, {me}", self.cloud.name()))
     }
 
     fn status(&mut self, plug: &str, deadline: Deadline) -> Result<Status> {
         let machine = self.machine(plug, deadline)?;
-        let state = state(&machine).ok_or_else(|| {
-            self.unexpected(format!(
-                "status \"{}\" of {plug}, a word without a known meaning",
-                machine.status
-            ))
-        })?;
+        let state = state(&machine)
+            .ok_or_else(|| self.unexpected(format!("unknown status \"{}\" for {plug}", machine.status)))?;
         if state == State::Off && !machine.busy {
             return Ok(Status::Is(State::Off));
         }
@@ -245,9 +244,7 @@ impl FenceDevice for Machines {
         match state {
             State::On => Ok(Status::Is(State::On)),
             // Something is still being done to it, which may be switching it on.
-            State::Off => {
-                Err(self.unexpected(format!("{plug} is off, but an order for it is still being carried out")))
-            }
+            State::Off => Err(self.unexpected(format!("{plug} is off, but an action on it is still in progress"))),
         }
     }
 
@@ -285,8 +282,8 @@ impl FenceDevice for Machines {
         let mut warnings = Vec::new();
         if self.machine(plug, deadline)?.busy {
             warnings.push(format!(
-                "an order for {plug} is being carried out: until it ends, {} takes no other; backups and resizes hold up \
-                 a fencing",
+                "an action on {plug} is in progress, and {} accepts no other until it finishes; backups and resizes \
+                 delay fencing",
                 self.cloud.name()
             ));
         }
@@ -314,12 +311,12 @@ fn confusions(machines: &[Machine], cloud: &dyn Cloud) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let names = machines.iter().map(|machine| machine.name.as_str());
     let several: BTreeSet<&str> = names.filter(|name| !seen.insert(*name)).collect();
-    let several = several
-        .into_iter()
-        .map(|name| format!("several machines have the name {name}: fencing by that name fails, use the id as plug"));
+    let several = several.into_iter().map(|name| {
+        format!("several servers are named {name}, so fencing by that name fails: use the server ID as the plug")
+    });
     let ids = machines.iter().filter(|machine| cloud.is_id(&machine.name));
     let ids = ids.map(|Machine { id, name, .. }| {
-        format!("machine {id} has the name {name}, which as a plug means another one: rename it")
+        format!("server {id} is named {name}, which as a plug would be read as the ID of another server: rename it")
     });
     several.chain(ids).collect()
 }
@@ -328,7 +325,8 @@ fn let_in(cloud: &dyn Cloud, values: &Values, deadline: Deadline) -> Result<Box<
     for name in OF_OTHERS {
         let refused = !matches!(values.flag(name), Ok(false));
         if let Some(given) = values.text(name).filter(|_| refused) {
-            let allowed = "is not for a cloud: its certificate is checked against authorities, and its name decides";
+            let allowed = "is not supported for cloud backends: the API certificate is always verified against a CA \
+                and the host name";
             return Err(Error::parameter(name, given, allowed));
         }
     }

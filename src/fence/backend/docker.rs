@@ -22,14 +22,14 @@ const SHORT_ID: usize = 12;
 
 pub(super) const BACKEND: Backend = Backend {
     names: &["docker"],
-    about: "nodes that are containers, through the Docker Engine API on the host's Unix socket, or over TLS (ip, \
-            ssl_cacert, ssl_cert, ssl_key). A plug is a container's name. Whoever reaches that socket controls the host: \
-            meant for labs and tests. Containers must have the restart policy \"no\", or a fenced node comes back with the \
-            next restart of Docker.",
+    about: "containers, through the Docker Engine API on the host's Unix socket or over TLS (ip, ssl_cacert, \
+        ssl_cert, ssl_key). A plug is a container name. Access to that API gives full control of the host, so this \
+        backend is meant for labs and tests. Containers must have the restart policy \"no\"; otherwise a fenced node \
+        starts again when Docker restarts.",
     options: &[FenceOption::new(
         "docker_socket",
         Kind::Text("path"),
-        "Unix socket of the Docker Engine, if no ip is set (docker)",
+        "Unix socket of the Docker Engine; used if ip is not set (docker)",
     )
     .default("/run/docker.sock")],
     open: |options, deadline| Ok(Box::new(Docker::new(options, deadline)?)),
@@ -120,8 +120,8 @@ impl Docker {
         let now = self.inspect(&id, deadline)?;
         now.filter(|container| container.id == id && container.is_named(plug)).ok_or_else(|| {
             Error::State(format!(
-                "{plug} was container {} of Docker at {} a moment ago, which is gone or has another name now; that is no \
-                 proof that the node is off",
+                "{plug} was container {} of Docker at {}, but that container has just been deleted or renamed; this \
+                 does not prove that the node is off",
                 id.get(..SHORT_ID).unwrap_or(&id),
                 self.server.name()
             ))
@@ -163,15 +163,15 @@ impl Docker {
 
     fn unexpected(&self, request: &str, got: String) -> Error {
         Error::Unexpected {
-            from: format!("Docker at {} to {request}", self.server.name()),
+            from: format!("Docker at {} for {request}", self.server.name()),
             got,
         }
     }
 
     fn missing(&self, plug: &str) -> Error {
         Error::State(format!(
-            "Docker at {} has no container {plug}; that is no proof that the node is off: check plug, pcmk_host_map, and \
-             whether this is the right host",
+            "Docker at {} has no container {plug}; this does not prove that the node is off: check plug, \
+             pcmk_host_map, and whether this is the right host",
             self.server.name()
         ))
     }
@@ -260,12 +260,12 @@ fn meaning(state: &ContainerState) -> std::result::Result<State, String> {
         "running" | "paused" | "restarting" | "removing" => Ok(State::On),
         "exited" | "dead" | "created" => {
             if state.running || state.paused || state.restarting || state.pid != 0 {
-                Err(format!("a contradiction: {state:?}"))
+                Err(format!("contradictory state: {state:?}"))
             } else {
                 Ok(State::Off)
             }
         }
-        word => Err(format!("state \"{word}\", a word without a known meaning")),
+        word => Err(format!("unknown state \"{word}\"")),
     }
 }
 
@@ -276,14 +276,14 @@ fn warnings(plug: &str, config: &HostConfig) -> Vec<String> {
     let policy = config.restart_policy.name.as_str();
     if !matches!(policy, "" | "no") {
         warnings.push(format!(
-            "container {plug} has the restart policy \"{policy}\": the next restart of Docker or of the host switches a \
-             fenced node on again; do `docker update --restart=no {plug}`"
+            "container {plug} has the restart policy \"{policy}\", so a fenced node starts again when Docker or the \
+             host restarts; run `docker update --restart=no {plug}`"
         ));
     }
     if config.auto_remove {
         warnings.push(format!(
-            "container {plug} was created with --rm: it vanishes when killed, and off can then not be proven; create it \
-             without --rm"
+            "container {plug} was created with --rm, so it is deleted when killed and power-off cannot be verified; \
+             recreate it without --rm"
         ));
     }
     warnings
@@ -308,7 +308,7 @@ fn check_name(plug: &str) -> Result<()> {
     let fine = bytes.next().is_some_and(|first| first.is_ascii_alphanumeric())
         && bytes.all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte));
     fine.then_some(())
-        .ok_or_else(|| Error::parameter("plug", plug, "must be a container's name or id"))
+        .ok_or_else(|| Error::parameter("plug", plug, "must be a container name or ID"))
 }
 
 #[cfg(test)]

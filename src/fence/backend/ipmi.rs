@@ -16,19 +16,19 @@ const PORT: u16 = 623;
 
 pub(super) const BACKEND: Backend = Backend {
     names: &["ipmi"],
-    about: "management boards that speak IPMI 2.0, through ipmitool. A board (ip) switches the node that it is built into and \
-            does not know its name: pcmk_host_list must name that one node. Who answers there is proven by the password \
-            alone: prefer redfish where the board speaks it.",
+    about: "BMCs that support IPMI 2.0, through ipmitool. A BMC (ip) controls only the node that it is built into and \
+        does not know that node's name, so pcmk_host_list must name exactly that node. IPMI authenticates the BMC \
+        only by the password: prefer redfish if the BMC supports it.",
     options: &[
         FenceOption::new(
             "cipher",
             Kind::Integer("suite"),
-            "Cipher suite, such as 17 or 3; unless set, the board is asked each time, which takes some of them long (ipmi)",
+            "Cipher suite, such as 17 or 3; default: negotiated on each call, which is slow on some BMCs (ipmi)",
         ),
         FenceOption::new(
             "privlvl",
             Kind::Select("level", &["user", "operator", "administrator"]),
-            "Privilege to ask for: an account that is no administrator needs operator here (ipmi)",
+            "Privilege level to request; set it to operator if the BMC user is not an administrator (ipmi)",
         )
         .default("administrator"),
     ],
@@ -46,7 +46,7 @@ impl Ipmi {
     fn new(options: &Options, deadline: Deadline) -> Result<Ipmi> {
         let values = &options.values;
         if options.plugs.len() > 1 {
-            let allowed = "must be one node: a board switches no other than its own";
+            let allowed = "must be a single node: a BMC controls only its own node";
             return Err(Error::parameter("plug", &options.plugs.join(","), allowed));
         }
         let (host, at) = address::found(values, PORT, deadline)?;
@@ -71,15 +71,15 @@ impl Ipmi {
             .args(&self.arguments)
             .args(question.iter().copied())
             .secret("IPMI_PASSWORD", &self.password);
-        let output = super::answer(&command, &format!("the board at {}", self.host), deadline)?;
+        let output = super::answer(&command, &format!("the BMC at {}", self.host), deadline)?;
         if output.status.success() {
             return Ok(output.stdout.trim().to_owned());
         }
         let said = output.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
         if said.contains("Insufficient privilege") {
             return Err(Error::NoPermission {
-                what: format!("`{}` at the board at {}", question.join(" "), self.host),
-                hint: format!("{said}; check privlvl, and the privilege of the account"),
+                what: format!("`{}` on the BMC at {}", question.join(" "), self.host),
+                hint: format!("{said}; check privlvl and the privilege level of the BMC user"),
             });
         }
         // ipmitool has the same words for a wrong password and for a board that is lost on the way.
@@ -89,7 +89,7 @@ impl Ipmi {
 
     fn unexpected(&self, question: &[&str], got: &str) -> Error {
         Error::Unexpected {
-            from: format!("the board at {} to `{}`", self.host, question.join(" ")),
+            from: format!("the BMC at {} for `{}`", self.host, question.join(" ")),
             got: got.to_owned(),
         }
     }
@@ -105,7 +105,7 @@ impl FenceDevice for Ipmi {
         };
         let (version, maker) = (field("IPMI Version"), field("Manufacturer Name"));
         Ok(format!(
-            "the board at {} speaks IPMI {version}, maker: {maker}",
+            "the BMC at {} supports IPMI {version}, manufacturer: {maker}",
             self.host
         ))
     }
@@ -115,7 +115,7 @@ impl FenceDevice for Ipmi {
         match self.ask(&question, deadline)?.as_str() {
             "Chassis Power is on" => Ok(Status::Is(State::On)),
             "Chassis Power is off" => Ok(Status::Is(State::Off)),
-            other => Err(self.unexpected(&question, &format!("\"{other}\", words without a known meaning"))),
+            other => Err(self.unexpected(&question, &format!("unknown power state \"{other}\""))),
         }
     }
 

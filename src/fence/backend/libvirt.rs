@@ -27,14 +27,14 @@ const SHUT_OFF_CODE: &str = "5";
 
 pub(super) const BACKEND: Backend = Backend {
     names: &["libvirt"],
-    about: "virtual machines, through virsh on this host or over ssh (libvirt_uri). A plug is a domain's name or UUID. A \
-            domain that was saved is not off until its managed save is removed, which off does; one that was migrated is \
-            never off. After a restart of libvirt it does not know any more why a domain is shut off, and that counts as \
-            off: do not migrate domains that are nodes.",
+    about: "virtual machines, through virsh on this host or over SSH (libvirt_uri). A plug is a domain name or UUID. \
+        A saved domain does not count as off until its managed save image is removed, which the off action does. A \
+        migrated domain never counts as off. However, after libvirt restarts it no longer knows why a domain is shut \
+        off, and the domain then counts as off: do not migrate domains that are cluster nodes.",
     options: &[FenceOption::new(
         "libvirt_uri",
         Kind::Text("uri"),
-        "Connection of virsh, such as qemu+ssh://root@host/system (libvirt)",
+        "Connection URI for virsh, such as qemu+ssh://root@host/system (libvirt)",
     )
     .default("qemu:///system")],
     open: |options, _| Ok(Box::new(Libvirt::new(options)?)),
@@ -84,8 +84,8 @@ impl Libvirt {
         }
         if output.stderr.contains(UNKNOWN) {
             return Err(Error::State(format!(
-                "{} has no domain {plug}; that is no proof that the node is off: check plug and pcmk_host_map, and whether \
-                 the domain is persistent",
+                "{} has no domain {plug}; this does not prove that the node is off: check plug, pcmk_host_map, and \
+                 whether the domain is persistent",
                 self.uri
             )));
         }
@@ -94,7 +94,7 @@ impl Libvirt {
 
     fn unexpected(&self, asked: &str, got: String) -> Error {
         Error::Unexpected {
-            from: format!("virsh at {} to {asked}", self.uri),
+            from: format!("virsh at {} for {asked}", self.uri),
             got,
         }
     }
@@ -212,12 +212,14 @@ fn warnings(plug: &str, info: &str) -> Vec<String> {
     let mut warnings = Vec::new();
     if is("Persistent", "no") {
         warnings.push(format!(
-            "domain {plug} is not persistent: it vanishes when it is switched off, and off can then not be proven; define it"
+            "domain {plug} is not persistent, so it disappears when powered off and power-off cannot be verified; \
+             make it persistent with `virsh define`"
         ));
     }
     if is("Autostart", "enable") {
         warnings.push(format!(
-            "domain {plug} starts with its host: a fenced node comes back with that; do `virsh autostart --disable {plug}`"
+            "domain {plug} has autostart enabled, so a fenced node starts again when its host boots; run `virsh \
+             autostart --disable {plug}`"
         ));
     }
     warnings
@@ -259,7 +261,7 @@ fn check(plug: &str) -> Result<()> {
     Err(Error::parameter(
         "plug",
         plug,
-        "must be a domain's name or UUID, and no mere number",
+        "must be a domain name or UUID, not a numeric domain ID",
     ))
 }
 

@@ -10,8 +10,8 @@ use crate::sys::deadline::Deadline;
 
 pub(super) const BACKEND: Backend = Backend {
     names: &["manual"],
-    about: "no device. Every order to switch a node off fails, and the cluster waits until somebody has made sure that the \
-            node is off, and says so: baton confirm-off NODE. Use any other backend if you can.",
+    about: "no fence device. Every request to power off a node fails, and the cluster waits until an administrator \
+        has verified that the node is off and has run: baton confirm-off NODE. Use another backend if you can.",
     options: &[],
     open: |_, _| Ok(Box::new(Person)),
 };
@@ -20,7 +20,7 @@ struct Person;
 
 impl FenceDevice for Person {
     fn describe(&mut self, _: Deadline) -> Result<String> {
-        Ok("no device: a person switches nodes off".to_owned())
+        Ok("no fence device: an administrator powers nodes off manually".to_owned())
     }
 
     fn status(&mut self, _: &str, _: Deadline) -> Result<Status> {
@@ -31,7 +31,7 @@ impl FenceDevice for Person {
         match to {
             State::On => Ok(()),
             State::Off => Err(Error::State(format!(
-                "no device can switch {plug} off: make sure that it is, then type: baton confirm-off {plug}"
+                "no fence device can power off {plug}: make sure that it is off, then run: baton confirm-off {plug}"
             ))),
         }
     }

@@ -70,7 +70,7 @@ pub(super) fn open(options: &Options, deadline: Deadline) -> Result<Box<dyn Fenc
 /// Runs a program that asks the device. If it does not end in time, it is the device that did not answer.
 fn answer(command: &Command, device: &str, deadline: Deadline) -> Result<Output> {
     command.run(deadline).map_err(|error| match error {
-        Error::Command { .. } if deadline.expired() => deadline.timeout(format!("an answer from {device}")),
+        Error::Command { .. } if deadline.expired() => deadline.timeout(format!("a response from {device}")),
         other => other,
     })
 }

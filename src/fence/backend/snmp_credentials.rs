@@ -23,7 +23,7 @@ pub(super) const OPTIONS: &[FenceOption] = &[
     FenceOption::new(
         "snmp_conf",
         Kind::Text("path"),
-        "Directory with an snmp.conf, mode 0600, owned by root; overrides all other credentials (snmp_pdu)",
+        "Directory that contains an snmp.conf, mode 0600, owned by root; overrides all other credentials (snmp_pdu)",
     ),
     FenceOption::new(
         "snmp_version",
@@ -35,7 +35,7 @@ pub(super) const OPTIONS: &[FenceOption] = &[
     FenceOption::new(
         "community",
         Kind::Secret("community"),
-        "Community with write access, for versions 1 and 2c; the password unless set (snmp_pdu)",
+        "Community with write access, for SNMP versions 1 and 2c; default: the password (snmp_pdu)",
     )
     .short('c'),
     FenceOption::new(
@@ -62,18 +62,18 @@ pub(super) const OPTIONS: &[FenceOption] = &[
     FenceOption::new(
         "snmp_priv_passwd",
         Kind::Secret("password"),
-        "SNMPv3 privacy password; the account's password unless set (snmp_pdu)",
+        "SNMPv3 privacy password; default: the user's password (snmp_pdu)",
     )
     .short('P'),
     FenceOption::new(
         "snmp_priv_passwd_file",
         Kind::Text("path"),
-        "File with the privacy password, mode 0600, owned by root (snmp_pdu)",
+        "File that contains the SNMPv3 privacy password, mode 0600, owned by root (snmp_pdu)",
     ),
     FenceOption::new(
         "snmp_priv_passwd_script",
         Kind::Text("path"),
-        "Program that prints the privacy password (snmp_pdu)",
+        "Executable that prints the SNMPv3 privacy password (snmp_pdu)",
     )
     .short('R'),
 ];
@@ -91,7 +91,7 @@ impl Credentials {
             return Credentials::in_memory(&configuration(values, deadline)?);
         };
         if !directory.is_absolute() {
-            let allowed = "must be the absolute path of a directory with an snmp.conf for the device";
+            let allowed = "must be the absolute path of a directory that contains an snmp.conf for the device";
             return Err(Error::parameter("snmp_conf", &directory.display().to_string(), allowed));
         }
         files::read_secret("snmp_conf", &directory.join("snmp.conf"))?;

@@ -93,10 +93,11 @@ const MODELS: [Model; 5] = [
 
 pub(super) const BACKEND: Backend = Backend {
     names: &["snmp_pdu"],
-    about: "switched outlets of APC rack PDUs (rPDU, rPDU2), Tripp Lite and CyberPower, through net-snmp (package snmp). The \
-            device says itself what it is; any other is refused. A plug is an outlet's number. The credentials are community, or \
-            snmp_version=3 with username, password and snmp_priv_passwd, or an snmp.conf of net-snmp (snmp_conf). Only \
-            version 3 with authPriv hides what is needed to switch every outlet.",
+    about: "switched outlets of APC (rPDU, rPDU2), Tripp Lite and CyberPower rack PDUs, through net-snmp (package \
+        snmp). The model is detected automatically, and other models are rejected. A plug is an outlet number. For \
+        credentials, set community; or snmp_version=3 with username, password and snmp_priv_passwd; or a net-snmp \
+        snmp.conf (snmp_conf). Only version 3 with authPriv encrypts the traffic; protect the credentials, because \
+        they control every outlet.",
     options: snmp_credentials::OPTIONS,
     open: |options, deadline| Ok(Box::new(Pdu::new(options, deadline)?)),
 };
@@ -132,7 +133,7 @@ impl Pdu {
             .variable("MIBS", "")
             .variable("MIBDIRS", "")
             .variable("SNMP_PERSISTENT_DIR", "/dev/null");
-        let device = format!("{} (a device does not answer a wrong community either)", self.name);
+        let device = format!("{} (a wrong community also results in no response)", self.name);
         let output = super::answer(&command, &device, deadline)?;
         if output.status.success() {
             return Ok(output.stdout.trim_end().to_owned());
@@ -170,7 +171,10 @@ impl Pdu {
         let id = self.variable("snmpget", &[SYS_OBJECT_ID], "OID", deadline)?;
         let model = recognised(&id).ok_or_else(|| {
             let known = MODELS.map(|model| model.name).join(", ");
-            Error::State(format!("{} calls itself {id}, which is none of: {known}", self.name))
+            Error::State(format!(
+                "{} identifies itself as {id}, which is not a supported model; supported: {known}",
+                self.name
+            ))
         })?;
         Ok(self.model.insert(model))
     }
@@ -178,8 +182,8 @@ impl Pdu {
     fn refused(&self, said: &str) -> Error {
         if LASTING.iter().any(|words| said.contains(words)) {
             return Error::State(format!(
-                "{} has no outlet there, or does not let us switch it ({said}); that is no proof that the node is off: check \
-                 plug, pcmk_host_map and the credentials",
+                "{} has no such outlet, or denies access to it ({said}); this does not prove that the node is off: \
+                 check plug, pcmk_host_map and the credentials",
                 self.name
             ));
         }
@@ -202,7 +206,7 @@ impl FenceDevice for Pdu {
         let number = self.variable("snmpget", &[&oid], "INTEGER", deadline)?;
         meaning(model, &number).map(Status::Is).ok_or_else(|| {
             self.refused(&format!(
-                "{number} for the state of outlet {plug}, which is neither on nor off"
+                "state {number} for outlet {plug}, which is neither on nor off"
             ))
         })
     }
@@ -253,7 +257,7 @@ fn meaning(model: &Model, number: &str) -> Option<State> {
 
 fn outlet(plug: &str) -> Result<u32> {
     let number = plug.parse().ok().filter(|number| *number > 0);
-    number.ok_or_else(|| Error::parameter("plug", plug, "must be an outlet's number"))
+    number.ok_or_else(|| Error::parameter("plug", plug, "must be an outlet number"))
 }
 
 /// A label as the device shows it, but never with what would end its field or line.

@@ -151,35 +151,43 @@ pub(crate) enum Action {
 impl Action {
     /// Each with its name, and what it does.
     pub(crate) const ALL: [(Action, &'static str, &'static str); 11] = [
-        (Action::On, "on", "Switches all plugs on and waits until they say so."),
-        (Action::Off, "off", "Switches all plugs off and proves it."),
+        (Action::On, "on", "Powers on all plugs and waits until they report on."),
+        (
+            Action::Off,
+            "off",
+            "Powers off all plugs and verifies that they are off.",
+        ),
         (
             Action::Reboot,
             "reboot",
-            "As off; then orders all plugs on, without waiting for them.",
+            "Same as off, then requests power-on for all plugs without waiting for it.",
         ),
-        (Action::Status, "status", "Tells the state by the exit status."),
-        (Action::List, "list", "Prints every plug that the device has."),
-        (Action::ListStatus, "list-status", "The same, with the state of each."),
+        (Action::Status, "status", "Reports the power state in the exit status."),
+        (Action::List, "list", "Lists all plugs of the device."),
+        (
+            Action::ListStatus,
+            "list-status",
+            "Lists all plugs of the device with their power state.",
+        ),
         (
             Action::Monitor,
             "monitor",
-            "Looks whether the device answers and knows the plugs.",
+            "Checks that the device responds and knows the plugs.",
         ),
         (
             Action::ValidateAll,
             "validate-all",
-            "Looks whether the options are right and the device knows the plugs.",
+            "Checks that the options are valid and that the device knows the plugs.",
         ),
         (
             Action::Diag,
             "diag",
-            "Goes through every step of a fencing that switches nothing, and says what would fail.",
+            "Runs every fencing step that does not change the power state, and reports what would fail.",
         ),
         (
             Action::Metadata,
             "metadata",
-            "Prints what Pacemaker wants to know of this agent.",
+            "Prints the agent's XML metadata for Pacemaker.",
         ),
         (Action::Manpage, "manpage", "Prints the manual page."),
     ];
@@ -236,7 +244,7 @@ impl Options {
             plugs.clear();
         }
         if plugs.is_empty() && action.needs_plug() {
-            let what = format!("{} needs to know which plug it is about", action.name());
+            let what = format!("action {} requires a plug", action.name());
             return Err(Error::parameter("plug", "", what));
         }
         Ok(Options {
@@ -274,7 +282,7 @@ fn limits(values: &Values) -> Result<Limits> {
         return Err(Error::parameter(
             "power_wait",
             given,
-            "must be less than power_timeout, or no time is left to look",
+            "must be less than power_timeout, or no time is left to verify the power state",
         ));
     }
     Ok(Limits {

@@ -2,7 +2,7 @@
 
 use super::{FenceOption, Kind, Values};
 
-const SQL_FENCE: &str = "Ignored: the SQL fence was removed, and the node is fenced by its power switch alone";
+const SQL_FENCE: &str = "Ignored: the SQL fence was removed, and nodes are fenced only by powering them off";
 
 pub(super) const OPTIONS: &[FenceOption] = &[
     FenceOption::new(

@@ -4,54 +4,55 @@ use super::{FenceOption, Kind};
 
 pub(super) const SHARED: &[FenceOption] = &[
     // Every backend
-    FenceOption::new("action", Kind::Text("action"), "What to do")
+    FenceOption::new("action", Kind::Text("action"), "Fencing action to perform")
         .default("reboot")
         .short('o'),
     FenceOption::new(
         "plug",
         Kind::Text("name"),
-        "What to switch: the node's name on the device, or several for a node with several",
+        "Name of the node on the fence device; separate several plugs of one node with plug_separator",
     )
     .short('n')
     .required()
     .replaces("port"),
-    FenceOption::new("backend", Kind::Backend, "The kind of device").required(),
+    FenceOption::new("backend", Kind::Backend, "Type of fence device").required(),
     FenceOption::new(
         "power_timeout",
         Kind::Seconds,
-        "Time for switching and proving it, for all plugs together",
+        "Seconds allowed for changing and verifying the power state of all plugs; at most 3600, and 0 means 3600",
     )
     .default("20"),
     FenceOption::new(
         "power_wait",
         Kind::Seconds,
-        "Pause after an order, before the first look at its effect",
+        "Seconds to wait after a power command before the first status check; must be less than power_timeout",
     )
     .default("0"),
     FenceOption::new(
         "login_timeout",
         Kind::Seconds,
-        "Time for reaching the device and for its first answer; shell_timeout if that is longer",
+        "Seconds allowed for connecting to the device and for its first response; shell_timeout applies if it is \
+         longer; at most 3600",
     )
     .default("5"),
     FenceOption::new(
         "shell_timeout",
         Kind::Seconds,
-        "Time for one exchange with the device; login_timeout unless set",
+        "Seconds allowed for one request to the device; at most 3600; default: login_timeout",
     ),
+    FenceOption::new("retry_on", Kind::Integer("attempts"), "Number of attempts to power on").default("1"),
     FenceOption::new(
-        "retry_on",
-        Kind::Integer("attempts"),
-        "How often switching on is ordered",
+        "delay",
+        Kind::Seconds,
+        "Seconds to wait before the off and reboot actions; at most 3600",
     )
-    .default("1"),
-    FenceOption::new("delay", Kind::Seconds, "Wait before off and reboot").default("0"),
-    FenceOption::new("quiet", Kind::Boolean, "No words about success on stdout").short('q'),
-    FenceOption::new("verbose", Kind::Boolean, "Every exchange with the device on stderr").short('v'),
+    .default("0"),
+    FenceOption::new("quiet", Kind::Boolean, "Do not print success messages on stdout").short('q'),
+    FenceOption::new("verbose", Kind::Boolean, "Log every request to the device on stderr").short('v'),
     FenceOption::new(
         "debug_file",
         Kind::Text("path"),
-        "Append every exchange with the device to this file",
+        "Append every request to the device and its result to this file",
     )
     .short('D')
     .replaces("debug"),
@@ -59,7 +60,7 @@ pub(super) const SHARED: &[FenceOption] = &[
     FenceOption::new(
         "separator",
         Kind::Text("char"),
-        "Field separator of list and list-status",
+        "Field separator in the output of list and list-status",
     )
     .default(",")
     .short('C'),
@@ -67,11 +68,16 @@ pub(super) const SHARED: &[FenceOption] = &[
     FenceOption::new(
         "ip",
         Kind::Text("address"),
-        "Address or name of the device; an address needs no DNS when it matters",
+        "IP address or host name of the device; with an IP address, fencing does not depend on DNS",
     )
     .short('a')
     .replaces("ipaddr"),
-    FenceOption::new("ipport", Kind::Integer("port"), "Its port, if it is not the usual one").short('u'),
+    FenceOption::new(
+        "ipport",
+        Kind::Integer("port"),
+        "Port of the device; default: the protocol's standard port",
+    )
+    .short('u'),
     FenceOption::new(
         "port_as_ip",
         Kind::Boolean,
@@ -79,29 +85,29 @@ pub(super) const SHARED: &[FenceOption] = &[
     ),
     FenceOption::new("inet4_only", Kind::Boolean, "Connect to the device over IPv4 only").short('4'),
     FenceOption::new("inet6_only", Kind::Boolean, "Connect to the device over IPv6 only").short('6'),
-    FenceOption::new("username", Kind::Text("name"), "Account on the device")
+    FenceOption::new("username", Kind::Text("name"), "User name on the device")
         .short('l')
         .replaces("login"),
     FenceOption::new(
         "password",
         Kind::Secret("password"),
-        "Its password, or the token of a cloud; password_file is safer",
+        "Password of the user, or the cloud API token; password_file is safer",
     )
     .short('p')
     .replaces("passwd"),
     FenceOption::new(
         "password_file",
         Kind::Text("path"),
-        "File with the password or token, mode 0600, owned by root",
+        "File that contains the password or token, mode 0600, owned by root",
     ),
     FenceOption::new(
         "password_script",
         Kind::Text("path"),
-        "Program whose output is the password or token",
+        "Executable that prints the password or token",
     )
     .short('S')
     .replaces("passwd_script"),
-    FenceOption::new("ssl", Kind::Boolean, "Encrypted connection; always, unless this is 0").short('z'),
+    FenceOption::new("ssl", Kind::Boolean, "Use TLS; enabled unless set to 0").short('z'),
     FenceOption::new(
         "ssl_secure",
         Kind::Boolean,
@@ -110,24 +116,29 @@ pub(super) const SHARED: &[FenceOption] = &[
     FenceOption::new(
         "ssl_insecure",
         Kind::Boolean,
-        "Do not verify the device's certificate; ssl_pin is as easy and safe",
+        "Do not verify the device's certificate; for a self-signed certificate, use ssl_pin instead",
     ),
     FenceOption::new(
         "ssl_cacert",
         Kind::Text("path"),
-        "File with the certificates that may have signed the device's; the system's unless set",
+        "PEM file with the CA certificates used to verify the device; default: the system's CA bundle",
     )
     .replaces("tlscacert"),
     FenceOption::new(
         "ssl_pin",
         Kind::Text("sha256"),
-        "SHA-256 fingerprint of the device's certificate, in place of a chain to ssl_cacert",
+        "SHA-256 fingerprint of the device's certificate; replaces verification against ssl_cacert",
     ),
     FenceOption::new(
         "ssl_cert",
         Kind::Text("path"),
-        "File with our certificate, for a device that asks for one",
+        "PEM file with the client certificate, for a device that requires one",
     )
     .replaces("tlscert"),
-    FenceOption::new("ssl_key", Kind::Text("path"), "File with the key of ssl_cert").replaces("tlskey"),
+    FenceOption::new(
+        "ssl_key",
+        Kind::Text("path"),
+        "PEM file with the private key of ssl_cert",
+    )
+    .replaces("tlskey"),
 ];

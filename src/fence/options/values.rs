@@ -58,7 +58,7 @@ impl Values {
             Error::parameter(
                 name,
                 text,
-                "must be a number of seconds up to 3600, or a time like 500ms",
+                "must be a number of seconds up to 3600, or a duration such as 500ms",
             )
         };
         let sane = |time: &Duration| *time <= LONGEST;

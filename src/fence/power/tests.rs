@@ -164,7 +164,7 @@ fn off_that_is_never_confirmed_fails_in_time_and_says_what_was_seen() {
     let mut fake = Fake::new([("a", &[Is(On)], &[])]);
     let text = off_fails(&mut fake);
     assert!(
-        text.starts_with("proof that a is off (last seen: on) did not happen within"),
+        text.starts_with("gave up waiting for confirmation that a is off (last seen: on) after"),
         "{text}"
     );
 }

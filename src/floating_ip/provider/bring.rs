@@ -14,7 +14,7 @@ use crate::sys::deadline::Deadline;
 pub(crate) fn bring(provider: &Provider, settings: &Settings, ip: IpAddr, deadline: Deadline) -> Result<()> {
     let api = provider.open(settings)?;
     let me = provider.own_id(deadline)?;
-    let waiting_for = format!("the assignment of {ip} to machine {me}");
+    let waiting_for = format!("the assignment of {ip} to server {me}");
     let mut bringing = Bringing {
         provider,
         api: api.as_ref(),
@@ -72,7 +72,10 @@ impl Bringing<'_> {
         match self.api.assign(self.ip, &self.me, exchange) {
             Ok(action) => self.follow(action, exchange),
             Err(Failure::Missing(error) | Failure::Final(error)) if mine => {
-                log::warning(&format!("{} is here already, and not ordered again: {error}", self.ip));
+                log::warning(&format!(
+                    "{} is already on this node and was not reassigned: {error}",
+                    self.ip
+                ));
                 Ok(Some(()))
             }
             Err(failure) => Err(failure),
@@ -114,7 +117,7 @@ impl Bringing<'_> {
 
     fn unknown(&self, error: &Error) -> Error {
         Error::State(format!(
-            "{} knows no such address: {error}; check that {} belongs to the account (project) of the token",
+            "{} does not know this IP address: {error}; check that {} belongs to the account (project) of the token",
             self.provider.cloud.name(),
             self.ip
         ))

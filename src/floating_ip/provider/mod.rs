@@ -50,7 +50,7 @@ impl Provider {
         let found = self.cloud.private_address(&self.metadata, ip, within);
         found
             .map_err(Error::from)
-            .inspect_err(|error| log::warning(&format!("clients' connections are not reset: {error}")))
+            .inspect_err(|error| log::warning(&format!("cannot reset client connections: {error}")))
             .ok()
             .flatten()
     }
@@ -69,7 +69,7 @@ impl Provider {
             return Ok(id.to_string());
         }
         let look = |exchange| self.cloud.own_id(&self.metadata, exchange).map(Some);
-        cloud::patiently("this machine's id", deadline, look).during("asking the metadata service")
+        cloud::patiently("this node's server ID", deadline, look).during("querying the metadata service")
     }
 }
 
@@ -103,7 +103,7 @@ pub(crate) fn owned(provider: &Provider, settings: &Settings, ip: IpAddr, deadli
         };
         Ok((owner != Owner::Moving).then_some(owner))
     };
-    let owner = cloud::patiently("the owner of the address", deadline, look)?;
+    let owner = cloud::patiently("the current assignment of the virtual IP", deadline, look)?;
     Ok(owner == Owner::Machine(me))
 }
 

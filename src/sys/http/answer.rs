@@ -37,7 +37,7 @@ impl Response {
         serde_json::from_slice(&self.body).map_err(|error| Error::Unexpected {
             from: from.to_owned(),
             got: format!(
-                "status {} and a body that is not understood ({error}): {}",
+                "status {} with a body that cannot be parsed ({error}): {}",
                 self.status,
                 self.excerpt()
             ),
@@ -52,7 +52,7 @@ pub(super) fn parse(bytes: &[u8], ended: bool) -> std::result::Result<Option<Res
     let length = match head.parse(bytes) {
         Ok(httparse::Status::Complete(length)) => length,
         Ok(httparse::Status::Partial) => return Ok(None),
-        Err(error) => return Err(format!("no HTTP ({error})")),
+        Err(error) => return Err(format!("invalid HTTP ({error})")),
     };
     let mut response = Response {
         status: head.code.ok_or("no HTTP status")?,
@@ -99,14 +99,14 @@ fn unchunk(mut rest: &[u8]) -> std::result::Result<Option<Vec<u8>>, String> {
             return Ok(Some(body));
         }
         let end = usize::try_from(size).ok().and_then(|size| start.checked_add(size));
-        let end = end.filter(|end| *end <= LONGEST).ok_or("a chunk too long")?;
+        let end = end.filter(|end| *end <= LONGEST).ok_or("a chunk that is too long")?;
         let Some(chunk) = rest.get(start..end) else {
             return Ok(None);
         };
         body.extend_from_slice(chunk);
         match rest.get(end..end + 2) {
             Some(b"\r\n") => rest = rest.get(end + 2..).unwrap_or_default(),
-            Some(_) => return Err("a chunk without an end".to_owned()),
+            Some(_) => return Err("an unterminated chunk".to_owned()),
             None => return Ok(None),
         }
     }

@@ -66,7 +66,7 @@ impl<'a> Request<'a> {
         let headers = self.headers.iter().all(|(name, value)| clean(name) && clean(value));
         if !headers || target.contains(|c: char| c.is_control() || c.is_whitespace()) {
             return Err(Error::State(format!(
-                "a request to {host} was not sent: its path has a blank, or a header has a line break"
+                "a request to {host} was not sent: its path contains a space, or a header contains a line break"
             )));
         }
         let body = self.body.unwrap_or_default();
@@ -264,7 +264,11 @@ impl Server {
             }
             match answer::parse(&received, count == 0).map_err(unexpected)? {
                 Some(response) => return Ok(response),
-                None if count == 0 => return Err(unexpected("the connection ended within the answer".to_owned())),
+                None if count == 0 => {
+                    return Err(unexpected(
+                        "the connection was closed before the response was complete".to_owned(),
+                    ));
+                }
                 None if deadline.expired() => return Err(self.late(deadline)),
                 None => {}
             }
@@ -272,7 +276,7 @@ impl Server {
     }
 
     fn late(&self, deadline: Deadline) -> Error {
-        deadline.timeout(format!("an answer from {}", self.name))
+        deadline.timeout(format!("a response from {}", self.name))
     }
 
     fn broken(&self, error: &std::io::Error, deadline: Deadline) -> Error {

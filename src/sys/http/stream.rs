@@ -89,7 +89,7 @@ pub(super) fn unix(path: &Path, deadline: Deadline) -> Result<Timed<UnixStream>>
 pub(super) fn tcp(name: &str, addresses: &[SocketAddr], deadline: Deadline) -> Result<Timed<TcpStream>> {
     let mut last = Error::Connection {
         address: name.to_owned(),
-        message: "the name has no address".to_owned(),
+        message: "the host name does not resolve to an IP address".to_owned(),
     };
     for (tried, address) in addresses.iter().enumerate() {
         let left = u32::try_from(addresses.len() - tried).unwrap_or(u32::MAX);

@@ -137,7 +137,9 @@ fn a_name_server_tells_the_addresses_of_both_families() {
             "whoever switches a node off must ask again: {error:?}"
         );
         assert!(
-            error.to_string().contains("api.invalid: neither /etc/hosts nor"),
+            error
+                .to_string()
+                .contains("api.invalid: the name was not found in /etc/hosts"),
             "{error}"
         );
     });

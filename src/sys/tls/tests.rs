@@ -143,7 +143,7 @@ fn files_that_are_not_what_they_should_be_are_named() {
         identity: Some((fixture("client.pem"), fixture("server.key"))),
         ..fixtures_authority()
     };
-    assert!(wrong(swapped).contains("does not fit"));
+    assert!(wrong(swapped).contains("does not match"));
 }
 
 #[test]

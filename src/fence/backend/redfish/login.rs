@@ -91,7 +91,7 @@ impl Login {
                 ),
             }),
             _ => Err(Error::Unexpected {
-                from: format!("{} to POST {target}", server.name()),
+                from: format!("{} for POST {target}", server.name()),
                 got: said(&response),
             }),
         }

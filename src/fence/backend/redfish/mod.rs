@@ -20,22 +20,26 @@ use model::{Collection, Root, System, last, local, said};
 
 pub(super) const BACKEND: Backend = Backend {
     names: &["redfish"],
-    about: "management boards over HTTPS. A plug is a system's id, as \"--action=list\" prints it, and the system must say \
-            that id itself. With systems_uri, the path of the one system of a board, the plug or the node's name is its id \
-            or its name. The board is believed by its certificate: of an authority (ssl_cacert), or that very one \
-            (ssl_pin).",
+    about: "BMCs that support Redfish, over HTTPS. A plug is a system ID, as printed by \"--action=list\", and the \
+        system must report the same ID. If systems_uri gives the path of the BMC's system, the plug or the node name \
+        must match that system's ID or name. The BMC's certificate is verified against a CA (ssl_cacert) or a pinned \
+        fingerprint (ssl_pin).",
     options: &[
-        FenceOption::new("redfish_uri", Kind::Text("path"), "Where the service begins (redfish)")
-            .default("/redfish/v1"),
+        FenceOption::new(
+            "redfish_uri",
+            Kind::Text("path"),
+            "Path of the Redfish service root (redfish)",
+        )
+        .default("/redfish/v1"),
         FenceOption::new(
             "systems_uri",
             Kind::Text("path"),
-            "Path of the node's system, if it is not found under its id; for one plug only (redfish)",
+            "Path of the node's system resource, if it cannot be found by its ID; only with a single plug (redfish)",
         ),
         FenceOption::new(
             "redfish_auth",
             Kind::Select("kind", &["basic", "session"]),
-            "Send the password with each request, or log in to a session (redfish)",
+            "Authentication method: basic sends the password with each request, session logs in once (redfish)",
         )
         .default("basic"),
     ],
@@ -57,10 +61,11 @@ impl Redfish {
         let values = &options.values;
         let system = values.text("systems_uri");
         if system.is_some() && options.plugs.len() > 1 {
-            let allowed = "names one system, and there are several plugs: leave it out, or make it one device for each";
+            let allowed =
+                "names one system, but there are several plugs: remove it, or configure one fence device per plug";
             return Err(Error::parameter("systems_uri", system.unwrap_or_default(), allowed));
         }
-        let missing = || Error::parameter("ip", "", "must be the address of the management board");
+        let missing = || Error::parameter("ip", "", "must be the address of the BMC");
         let server = address::server(values, 443, 80, deadline)?.ok_or_else(missing)?;
         let root = path("redfish_uri", values.text("redfish_uri").unwrap_or_default())?;
         Ok(Redfish {
@@ -88,7 +93,7 @@ impl Redfish {
             401 | 403 => Err(Error::NoPermission {
                 what: format!("{} {target} at {}", method.word(), self.server.name()),
                 hint: format!(
-                    "{}; check username and password, and what that account may do",
+                    "{}; check username, password and the privileges of that user",
                     said(&response)
                 ),
             }),
@@ -99,9 +104,10 @@ impl Redfish {
     fn get<T: DeserializeOwned>(&self, target: &str, deadline: Deadline) -> Result<T> {
         let response = self.send(Method::Get, target, None, deadline)?;
         match response.status {
-            200 => response.json(&format!("{} to GET {target}", self.server.name())),
+            200 => response.json(&format!("{} for GET {target}", self.server.name())),
             404 => Err(Error::State(format!(
-                "{} has no system {target}; that is no proof that the node is off: check plug, pcmk_host_map and systems_uri",
+                "{} has no system {target}; this does not prove that the node is off: check plug, pcmk_host_map and \
+                 systems_uri",
                 self.server.name()
             ))),
             _ => Err(self.unexpected(Method::Get, target, said(&response))),
@@ -110,7 +116,7 @@ impl Redfish {
 
     fn unexpected(&self, method: Method, target: &str, got: String) -> Error {
         Error::Unexpected {
-            from: format!("{} to {} {target}", self.server.name(), method.word()),
+            from: format!("{} for {} {target}", self.server.name(), method.word()),
             got,
         }
     }
@@ -127,7 +133,7 @@ impl Redfish {
             return Err(Error::parameter(
                 "plug",
                 plug,
-                "must be a system's id, as `--action list` prints it",
+                "must be a system ID, as printed by `--action list`",
             ));
         }
         Ok(format!("{}/Systems/{plug}", self.root))
@@ -141,8 +147,8 @@ impl Redfish {
             return Ok((target, system));
         }
         Err(Error::State(format!(
-            "{} has at {target} a {} with the id {} and the name {}, which is not {plug}; that is no proof that the node is \
-             off: check plug, pcmk_host_map and systems_uri",
+            "{} reports {target} as a {} with ID {} and name {}, which is not {plug}; this does not prove that the \
+             node is off: check plug, pcmk_host_map and systems_uri",
             self.server.name(),
             system
                 .kind
@@ -173,17 +179,19 @@ impl FenceDevice for Redfish {
             .flatten()
             .collect::<Vec<_>>()
             .join(" ");
-        Ok(
-            format!("{} speaks Redfish {} {make}", self.server.name(), root.redfish_version)
-                .trim_end()
-                .to_owned(),
+        Ok(format!(
+            "{} supports Redfish {} {make}",
+            self.server.name(),
+            root.redfish_version
         )
+        .trim_end()
+        .to_owned())
     }
 
     fn status(&mut self, plug: &str, deadline: Deadline) -> Result<Status> {
         let (target, system) = self.system(plug, deadline)?;
         system.state().map(Status::Is).ok_or_else(|| {
-            let got = format!("PowerState {}, a word without a known meaning", system.power_state);
+            let got = format!("unknown PowerState {}", system.power_state);
             self.unexpected(Method::Get, &target, got)
         })
     }
