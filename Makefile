@@ -10,6 +10,7 @@ SHARE   := $(DESTDIR)$(PREFIX)/share
 UNITS   := $(DESTDIR)$(PREFIX)/lib/systemd/system
 DOC     := $(SHARE)/doc/baton
 STAGE   := stage
+NOTICES := $(dir $(BINARY))THIRD-PARTY-NOTICES
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
@@ -22,6 +23,9 @@ build: $(BINARY) ## build the static binary in target/
 
 $(BINARY):
 	cargo build --release
+
+$(NOTICES): $(BINARY) Cargo.lock packaging/notices
+	packaging/notices $(TARGET) >$@.$$$$ && mv -fT $@.$$$$ $@
 
 check: ## quick checks without a cluster: format, lints, unit and contract tests; installs missing tools
 	tests/setup check
@@ -61,7 +65,7 @@ soak: ## inject FAULTS=n random faults and as many admin commands (SEED=s repeat
 put  = set -e; for file in $(2); do install -m $(1) $$file $(3)/.new; mv -fT $(3)/.new $(3)/$$(basename $$file); done
 link = ln -sfr $(SBIN)/baton $(dir $(1)).new && mv -fT $(dir $(1)).new $(1)
 
-install: $(BINARY) ## install the binary, its links, metadata, man pages, examples, docs and licence notices under DESTDIR
+install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pages, examples, docs and licence notices under DESTDIR
 	install -d $(SBIN) $(AGENTS) $(UNITS) $(SHARE)/baton/ocf-metadata $(DOC)/docs $(DOC)/crm-examples
 	$(call put,755,$(BINARY),$(SBIN))
 	$(call link,$(AGENTS)/mysql)
@@ -70,8 +74,7 @@ install: $(BINARY) ## install the binary, its links, metadata, man pages, exampl
 	$(BINARY) generate $(SHARE)
 	$(call put,644,packaging/baton-handover.service,$(UNITS))
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
-	$(call put,644,README.md CHANGELOG.md LICENSE $(RUST_NOTICES),$(DOC))
-	packaging/notices $(TARGET) >$(DOC)/.new && chmod 644 $(DOC)/.new && mv -fT $(DOC)/.new $(DOC)/THIRD-PARTY-NOTICES
+	$(call put,644,README.md CHANGELOG.md LICENSE $(NOTICES) $(RUST_NOTICES),$(DOC))
 	$(call put,644,docs/*.md docs/*.svg,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)
 
