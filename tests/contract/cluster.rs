@@ -73,7 +73,7 @@ fn an_action_whose_tool_hangs_ends_before_its_timeout() {
             .run("monitor")
             .expect(code)
             .within(limit);
-        ended.says(&[tool, "did not end within"]);
+        ended.says(&[tool, "did not finish within"]);
     }
     let notification = hanging("crm_attribute:hang")
         .meta("notify_type", "pre")
@@ -82,7 +82,7 @@ fn an_action_whose_tool_hangs_ends_before_its_timeout() {
         .run("notify")
         .expect(1)
         .within(limit)
-        .says(&["crm_attribute", "did not end within"]);
+        .says(&["crm_attribute", "did not finish within"]);
 }
 
 #[test]
