@@ -13,8 +13,10 @@
 mod data;
 #[path = "bare/existing.rs"]
 mod existing;
-#[path = "bare/hindered.rs"]
-mod hindered;
+#[path = "bare/failures.rs"]
+mod failures;
+#[path = "bare/members.rs"]
+mod members;
 mod support;
 #[path = "bare/typed.rs"]
 mod typed;
@@ -179,11 +181,12 @@ fn become_a_cluster(count: usize, flavour: &str) {
     data::start_replica_with_own_table(&nodes, client);
     let setup = setup(count).replace(" --without-drill", "");
     data::check_dry_run(&nodes, &setup, client);
+    failures::check_rollback(&nodes, &setup, client);
     let began = Instant::now();
     let told = nodes.type_there(&setup);
-    let (confirmation, _) = told.split_once("Packages and settings").unwrap();
+    let (confirmation, _) = told.split_once("[1/").unwrap();
     assert!(words(confirmation).contains(data::ANNOUNCEMENT), "{told}");
-    for words in ["n2 was off after", "n2 is primary: writes", "n1 is primary: writes"] {
+    for words in ["n2 was fenced in", "n2 is primary: writes", "n1 is primary: writes"] {
         assert!(told.contains(words), "{told}");
     }
     eprintln!(
@@ -191,14 +194,14 @@ fn become_a_cluster(count: usize, flavour: &str) {
         began.elapsed(),
         nodes.longest_gap()
     );
-    // Everything is done already.
-    let again = nodes.type_there(&setup);
-    assert!(again.contains("n1 is primary already"), "{again}");
+    members::check_lock(&nodes, &setup);
+    members::check_rerun_with_sudo(&nodes, &setup);
     for node in ["n1", "n2"] {
         nodes.sh(node, &format!("systemctl start {client}")).expect(4);
     }
     a_failover_loses_nothing(&nodes, client);
     data::check_own_table_is_kept(&nodes, client, "before-setup-*");
+    members::check_removal_through_join(&nodes, client);
 }
 
 /// n1 is primary.
@@ -250,97 +253,4 @@ fn a_gigabyte_takes_less_than_five_minutes() {
     eprintln!("{}", nodes.type_there(&setup(2).replace(" --without-drill", "")));
     eprintln!("1 GB in {:?}", began.elapsed());
     assert!(began.elapsed() < Duration::from_secs(300));
-}
-
-/// The names stay, the numbers too, and the database goes on all the time.
-#[test]
-#[ignore = "two minutes"]
-fn a_server_is_added_and_another_one_leaves() {
-    let nodes = Nodes::start(3, "trixie");
-    nodes.start_client();
-    nodes.type_there(&setup(2));
-    nodes.sh("n1", "true >/tmp/times").expect(0);
-    let own = "/etc/mysql/mariadb.conf.d/zz-baton.cnf";
-    nodes.sh("n1", &format!("echo '# mine' >>{own}")).expect(0);
-    let device = format!("fence_baton backend=docker pcmk_host_map=n3:{NAME}-n3");
-    let add = format!("baton add n3 --fence '{device}' --yes");
-    // Somebody presses Ctrl-C while packages are installed there: the others do not count on that node yet.
-    nodes.sh("n1", &format!("timeout --signal=INT 4 {add}"));
-    let votes = nodes
-        .sh("n1", "corosync-quorumtool -s | grep -E 'Expected|Flags'")
-        .stdout;
-    assert!(votes.contains(" 2\n") && votes.contains("2Node"), "{votes}");
-    let told = nodes.type_there(&add);
-    assert!(told.contains("n3"), "{told}");
-    nodes.sh("n1", &format!("grep '# mine' {own}")).expect(0);
-    let told = nodes.type_there("baton remove n2 --yes");
-    assert!(told.contains("n2 has left"), "{told}");
-    nodes.wait_for_writes();
-    let gap = nodes.longest_gap();
-    assert!(gap < Duration::from_secs(3), "writes were interrupted for {gap:?}");
-    let members = nodes.sh("n1", "corosync-quorumtool -l").stdout;
-    assert!(members.contains("n3") && !members.contains("n2"), "{members}");
-    nodes.sh("n1", "baton status").expect(0);
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
-    lab(&["kill", "n1"]);
-    nodes.wait_for_writes();
-    let status = nodes.sh("n3", "baton status").stdout;
-    assert!(status.contains(" is primary since"), "{status}");
-}
-
-/// It votes, gets no server, and may leave again.
-#[test]
-#[ignore = "two minutes"]
-fn a_third_machine_only_votes() {
-    let nodes = Nodes::start(3, "trixie");
-    nodes.start_client();
-    nodes.type_there(&setup(3).replace(" n3 ", " --witness n3 "));
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
-    let status = nodes.sh("n1", "baton status").expect(0).stdout;
-    assert!(status.contains("n2") && !status.contains("n3"), "{status}");
-    // Whatever it serves itself goes on.
-    let own = "systemctl is-active mariadb && ! ls /etc/mysql/mariadb.conf.d/zz-baton.cnf";
-    nodes.sh("n3", own).expect(0);
-    let votes = "corosync-quorumtool -s | grep -E 'Total votes|Flags'";
-    let with = nodes.sh("n1", votes).stdout;
-    assert!(with.contains(" 3") && !with.contains("2Node"), "{with}");
-    lab(&["kill", "n1"]);
-    nodes.wait_for_writes();
-    // It becomes a server, and leaves.
-    let device = format!("fence_baton backend=docker pcmk_host_map=n3:{NAME}-n3");
-    nodes.type_there(&format!("baton add n3 --fence '{device}' --yes"));
-    let status = nodes.sh("n1", "baton status").stdout;
-    assert!(status.contains("n3"), "{status}");
-    nodes.type_there("baton remove n3 --yes");
-    nodes.wait_for_writes();
-    let without = nodes.sh("n1", votes).stdout;
-    assert!(without.contains(" 2") && without.contains("2Node"), "{without}");
-}
-
-/// There is a way back.
-#[test]
-#[ignore = "two minutes"]
-fn a_cluster_ends_and_its_servers_go_on() {
-    let nodes = Nodes::start(3, "trixie");
-    nodes.start_client();
-    nodes.type_there(&setup(3));
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
-    nodes.wait_for_writes();
-    nodes.sh("n1", "true >/tmp/times").expect(0);
-    nodes.type_there("baton remove --all --yes");
-    nodes.wait_for_writes();
-    eprintln!("writes interrupted for {:?}", nodes.longest_gap());
-    for node in ["n1", "n2", "n3"] {
-        let left = nodes.sh(node, "pgrep 'corosync|pacemakerd'; systemctl is-enabled mariadb");
-        assert_eq!(left.stdout, "enabled\n", "{node}");
-    }
-    let wanted = nodes.confirmed();
-    let has_all = format!("SELECT @@read_only = 1 AND MAX(id) >= {wanted} FROM shop.orders");
-    let has_all = format!("mariadb --skip-column-names --execute '{has_all}'");
-    for node in ["n2", "n3"] {
-        nodes.until(node, &format!("{has_all} | grep -x 1"));
-    }
-    // And back again: the address is in use, and the replicas are known as such.
-    nodes.type_there(&setup(3));
-    nodes.wait_for_writes();
 }

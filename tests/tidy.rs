@@ -29,10 +29,10 @@ const PURE: [&str; 17] = [
     "src/fence/options/",
     "src/fence/backend/redfish/model.rs",
     "src/ocf/notify.rs",
-    "src/setup/files.rs",
-    "src/setup/packages.rs",
-    "src/setup/plan.rs",
-    "src/setup/servers.rs",
+    "src/cluster/corosync.rs",
+    "src/cluster/crm.rs",
+    "src/platform/packages.rs",
+    "src/setup/plan/",
 ];
 /// `sys::{` could hide any of them.
 const IMPURE: [&str; 16] = [

@@ -17,6 +17,7 @@ use crate::health::Health;
 use crate::operations::{loss, rebuild, repair, standby, switchover, tune};
 use crate::output::{self, Consent};
 use crate::redact;
+use crate::remote::join;
 use crate::setup;
 pub(crate) use generate::main as generate;
 
@@ -33,6 +34,9 @@ struct Arguments {
     /// Pacemaker resource ID of the database (needed only if the cluster has several)
     #[arg(long, global = true, value_name = "NAME")]
     resource: Option<String>,
+    /// Reach this node through `baton join` instead of SSH: prints the command to run there, and waits; repeatable
+    #[arg(long, global = true, value_name = "NODE")]
+    join: Vec<String>,
     #[command(subcommand)]
     command: Command,
 }
@@ -40,14 +44,14 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Command {
     /// Create a cluster, from empty servers or around an existing database
-    Setup(setup::Options),
-    /// Join a `baton setup` that cannot reach this node by SSH; reads the token from stdin
+    Setup(setup::SetupOptions),
+    /// Work for a command that cannot reach this node by SSH; reads the token from stdin
     Join {
-        /// The node on which `baton setup` is waiting
+        /// The node on which the command is waiting
         node: String,
     },
     /// Add a node to the cluster
-    Add(setup::Addition),
+    Add(setup::AddOptions),
     /// Remove a node from the cluster, or dissolve the cluster
     Remove {
         /// The node to remove
@@ -178,6 +182,7 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
             Health::Fine
         }
     };
+    join::dismiss_all();
     ExitCode::from(health as u8)
 }
 
@@ -192,17 +197,21 @@ fn run(arguments: &Arguments) -> Result<Health> {
     if !matches!(arguments.command, Command::Report(_)) {
         nix::unistd::chdir("/").map_err(|errno| Error::os("changing to the root directory", errno))?;
     }
+    join::invite(&arguments.join)?;
     let limit = match arguments.command {
         Command::Status { .. } | Command::Explain { .. } | Command::History { .. } => LOOK,
         _ => PATIENT,
     };
     let context = || ClusterContext::find(arguments.resource.as_deref(), limit);
     match &arguments.command {
-        Command::Setup(options) => setup::run(options),
-        Command::Join { node } => setup::join(node),
-        Command::CarryOut => setup::task(),
-        Command::Add(addition) => setup::add(&context()?, addition),
-        Command::Remove { node, consent, .. } => setup::remove(&mut context()?, node.as_deref(), consent.yes),
+        Command::Setup(options) => setup::setup(options),
+        Command::Join { node } => join::join(node).map(|()| Health::Fine),
+        Command::CarryOut => setup::serve_task().map(|()| Health::Fine),
+        Command::Add(options) => setup::add(arguments.resource.as_deref(), options),
+        Command::Remove { node, consent, .. } => match node {
+            Some(node) => setup::remove_node(&mut context()?, node, consent.yes),
+            None => setup::remove_all(&mut context()?, consent.yes),
+        },
         Command::Status { json, watch: false } => status::run(&context()?, *json),
         Command::Status { watch: true, .. } => status::watch(context),
         Command::Explain { node, json } => explain::run(&context()?, node.as_deref(), *json),

@@ -4,6 +4,8 @@
 
 mod attributes;
 pub(crate) mod configuration;
+pub(crate) mod corosync;
+pub(crate) mod crm;
 mod published;
 mod readers;
 pub(crate) mod status;

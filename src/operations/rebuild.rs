@@ -15,7 +15,7 @@ use crate::remote;
 /// How long the rest of a pause may keep Pacemaker busy.
 const IDLE: Duration = Duration::from_secs(3);
 
-#[derive(Debug, Clone, clap::Args, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Options {
     /// The node whose data is replaced
     node: String,
@@ -37,18 +37,6 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// The rebuild that is part of a confirmed `baton setup`.
-    pub(crate) fn for_setup(node: &str, from: &str, discard_old: bool) -> Options {
-        Options {
-            node: node.to_owned(),
-            from: Some(from.to_owned()),
-            discard_old,
-            yes: true,
-            unasked: false,
-            for_setup: true,
-        }
-    }
-
     fn old_data(&self) -> OldData {
         if self.discard_old {
             OldData::Discard

@@ -1,3 +1,10 @@
 //! What depends on the distribution: packages, file locations, units, the firewall and network configuration.
 
+pub(crate) mod apt;
+pub(crate) mod firewall;
+pub(crate) mod install;
+pub(crate) mod interfaces;
 pub(crate) mod network_config;
+pub(crate) mod packages;
+pub(crate) mod sbd;
+pub(crate) mod systemd;

@@ -1,4 +1,10 @@
-//! Other nodes, by ssh: for what only a node itself can see or change. Everything else goes through the cluster.
+//! Runs `baton` on any node, for what only that node can see or change. Everything else goes through the cluster.
+//!
+//! Every command uses the same [`Request`], whether the node is reached by SSH as root, by SSH with sudo, or through `baton join`.
+
+pub(crate) mod join;
+mod request;
+mod ssh;
 
 use std::time::Duration;
 
@@ -7,68 +13,98 @@ use serde::de::DeserializeOwned;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
-use crate::ocf::env::Env;
-use crate::sys::command::Command;
-use crate::sys::deadline::Deadline;
 use crate::sys::parallel::at_once;
+use request::{Reply, Request, Streams};
+pub(crate) use ssh::hint;
 
-/// Nobody is asked for a password or whether a host is known: then the administrator gets the command to type there. A machine that is
-/// gone is given up after half a minute.
-const OPTIONS: [&str; 8] = [
-    "-o",
-    "BatchMode=yes",
-    "-o",
-    "ConnectTimeout=5",
-    "-o",
-    "ServerAliveInterval=5",
-    "-o",
-    "ServerAliveCountMax=6",
-];
-
-/// Variables that ssh needs here: an agent may have the key, and the other side has to know the terminal.
-const VARIABLES: [&str; 2] = ["SSH_AUTH_SOCK", "TERM"];
-/// The exit status of ssh for its own errors.
-const NO_CONNECTION: i32 = 255;
-
-/// `baton` on another node, and as somebody would type it there.
-fn there(node: &str, arguments: &[&str], options: &[&str]) -> Result<(Command, String)> {
-    let quoted = shlex::try_join(arguments.iter().copied());
-    let quoted = quoted.map_err(|error| Error::State(format!("cannot pass the arguments to {node}: {error}")))?;
-    let typed = format!("baton {quoted}");
-    Ok((ssh(node, &typed, options), typed))
+pub(crate) struct Node {
+    pub(crate) name: String,
+    transport: Transport,
 }
 
-/// Runs a command line in the shell of another node. The caller must quote every word that is not a constant.
-pub(crate) fn ssh(node: &str, typed: &str, options: &[&str]) -> Command {
-    let env = Env::from_process();
-    let ssh = Command::new("ssh")
-        .args(OPTIONS)
-        .args(options.iter().copied())
-        .args(["--", node, typed]);
-    let given = VARIABLES.into_iter().filter_map(|name| Some((name, env.get(name)?)));
-    given.fold(ssh, |ssh, (name, value)| ssh.variable(name, value))
+enum Transport {
+    Local,
+    Ssh(ssh::Login),
+    Joined(join::Connection),
 }
 
-fn failed(node: &str, why: &str, typed: &str) -> Error {
-    Error::State(format!("no ssh to {node} ({why}); type there: {typed}"))
-}
+impl Node {
+    pub(crate) fn local(name: &str) -> Node {
+        Node {
+            name: name.to_owned(),
+            transport: Transport::Local,
+        }
+    }
 
-/// Runs `baton` on another node and returns what it printed, whatever its exit status.
-///
-/// # Errors
-/// When this node may not log in there; the message has the command to type on that node.
-pub(crate) fn baton(node: &str, arguments: &[&str], limit: Duration) -> Result<String> {
-    let (ssh, typed) = there(node, arguments, &[])?;
-    let output = ssh
-        .run(Deadline::after(limit))
-        .map_err(|error| failed(node, &error.to_string(), &typed))?;
-    match output.status.code() {
-        Some(NO_CONNECTION) | None => Err(failed(node, output.stderr.trim(), &typed)),
-        Some(_) => Ok(output.stdout),
+    /// # Errors
+    /// When the node has not joined, and no SSH login works.
+    pub(crate) fn connect(name: &str) -> Result<Node> {
+        let transport = match join::connection(name) {
+            Some(connection) => Transport::Joined(connection),
+            None => Transport::Ssh(ssh::Login::find(name)?),
+        };
+        Ok(Node {
+            name: name.to_owned(),
+            transport,
+        })
+    }
+
+    /// Makes later requests run this very binary, copying it to the node if necessary. A node that has joined runs it already.
+    pub(crate) fn with_own_binary(mut self) -> Result<Node> {
+        if let Transport::Ssh(login) = &mut self.transport {
+            login.use_own_binary()?;
+        }
+        Ok(self)
+    }
+
+    /// Runs `baton` there and parses its output as JSON, whatever its exit code. Secrets belong in `input`.
+    pub(crate) fn query<T: DeserializeOwned>(&self, arguments: &[&str], input: String, limit: Duration) -> Result<T> {
+        let reply = self.send(&Request::new(arguments, Streams::Captured { input, limit }))?;
+        serde_json::from_str(&reply.stdout).map_err(|error| Error::Unexpected {
+            from: format!("baton on {}: {error}", self.name),
+            got: format!("{}{}", reply.stdout, reply.stderr.trim()),
+        })
+    }
+
+    /// Runs `baton` there on a terminal, where it can ask for confirmation, show progress and be interrupted.
+    pub(crate) fn run(&self, arguments: &[&str]) -> Result<Health> {
+        Ok(match self.send(&Request::new(arguments, Streams::Terminal))?.code {
+            0 => Health::Fine,
+            1 => Health::Degraded,
+            2 => Health::Critical,
+            _ => Health::Unknown,
+        })
+    }
+
+    fn send(&self, request: &Request) -> Result<Reply> {
+        match &self.transport {
+            Transport::Local => request.run_locally(),
+            Transport::Ssh(login) => login.send(request),
+            Transport::Joined(connection) => connection.send(request),
+        }
     }
 }
 
-/// Asks `baton` on all nodes but this one, at once, for what it prints as JSON.
+fn connect_for(node: &str, arguments: &[&str]) -> Result<Node> {
+    Node::connect(node).map_err(|error| {
+        let command = shlex::try_join(arguments.iter().copied()).unwrap_or_default();
+        Error::State(format!("{error}. Add --join {node}, or run on {node}: baton {command}"))
+    })
+}
+
+/// Runs `baton` on another node and returns its output, whatever its exit code.
+pub(crate) fn baton(node: &str, arguments: &[&str], limit: Duration) -> Result<String> {
+    let input = String::new();
+    let request = Request::new(arguments, Streams::Captured { input, limit });
+    Ok(connect_for(node, arguments)?.send(&request)?.stdout)
+}
+
+/// [`Node::run`] on another node.
+pub(crate) fn interactive(node: &str, arguments: &[&str]) -> Result<Health> {
+    connect_for(node, arguments)?.run(arguments)
+}
+
+/// [`Node::query`] on all of these nodes except this one, concurrently.
 pub(crate) fn ask_others<T: DeserializeOwned + Send>(
     context: &ClusterContext,
     mut nodes: Vec<String>,
@@ -77,45 +113,8 @@ pub(crate) fn ask_others<T: DeserializeOwned + Send>(
 ) -> Vec<(String, Result<T>)> {
     nodes.retain(|node| *node != context.own_name);
     let arguments = [arguments, &["--resource", &context.resource.id]].concat();
-    at_once(&nodes, |node| {
-        let answer = baton(node, &arguments, limit).and_then(|text| {
-            serde_json::from_str(&text).map_err(|error| Error::Unexpected {
-                from: format!("baton on {node}: {error}"),
-                got: text,
-            })
-        });
-        (node.clone(), answer)
+    at_once(&nodes, |name| {
+        let answer = Node::connect(name).and_then(|node| node.query(&arguments, String::new(), limit));
+        (name.clone(), answer)
     })
-}
-
-/// Runs `baton` on another node as if it were typed there: on this terminal, where it may ask.
-///
-/// # Errors
-/// Like [`baton`].
-pub(crate) fn interactive(node: &str, arguments: &[&str]) -> Result<Health> {
-    let (ssh, typed) = there(node, arguments, &["-t"])?;
-    let status = ssh
-        .run_here()
-        .map_err(|error| failed(node, &error.to_string(), &typed))?;
-    match status.code() {
-        Some(0) => Ok(Health::Fine),
-        Some(1) => Ok(Health::Degraded),
-        Some(2) => Ok(Health::Critical),
-        Some(NO_CONNECTION) | None => Err(failed(node, "it was refused, or broke off", &typed)),
-        Some(_) => Ok(Health::Unknown),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_shell_passes_every_argument_on_unchanged() {
-        let arguments = ["--from", "n1; echo more", "$(echo a) `echo b`", "it's", "*", "", "a\nb"];
-        let (_, typed) = there("n2", &arguments, &[]).unwrap();
-        let shell = Command::new("sh").args(["-c", &format!("baton() {{ printf '%s|' \"$@\"; }}; {typed}")]);
-        let received = shell.output(Deadline::after(Duration::from_secs(60))).unwrap();
-        assert_eq!(received, arguments.join("|") + "|");
-    }
 }

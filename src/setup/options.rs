@@ -1,130 +1,331 @@
-//! What somebody types.
+//! The arguments of `baton setup` and `baton add`, and the cluster that they specify.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::PathBuf;
 
-use super::files::Device;
-use super::network::Network;
-use super::plan::Wanted;
-use super::{fence_secrets, members, sbd};
+use ipnet::IpNet;
+
+use super::facts::node::corosync_conf;
+use super::fence::{self, FenceDevice};
+use super::spec::{ClusterSpec, Mode, Sbd, VIP_RESOURCE};
+use crate::cluster::configuration::{Configuration, Resource};
+use crate::cluster::crm::Pairs;
+use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result};
+use crate::ocf::env::is_true;
 use crate::output::Consent;
+use crate::platform::{firewall, sbd};
+
+const ADOPTABLE_AGENTS: [&str; 2] = ["ocf:heartbeat:mysql", "ocf:heartbeat:mariadb"];
+/// Where setup expects a server.
+const DEFAULT_PATHS: [(&str, &str); 4] = [
+    ("config", "/etc/mysql/my.cnf"),
+    ("datadir", "/var/lib/mysql"),
+    ("socket", "/run/mysqld/mysqld.sock"),
+    ("user", "mysql"),
+];
 
 #[derive(clap::Args)]
-pub(crate) struct Options {
-    /// The machines, by the names that they have
+pub(crate) struct SetupOptions {
+    /// Host names of the database servers, including this one
     #[arg(required_unless_present = "adopt", value_name = "NODE")]
-    pub(super) nodes: Vec<String>,
-    /// A machine without a database that only votes: with two others, either may fail, and nobody waits for the other one
+    nodes: Vec<String>,
+    /// The virtual IP that applications connect to, with its prefix length; it follows the primary
+    #[arg(long, value_name = "IP/PREFIX", required_unless_present = "adopt")]
+    address: Option<String>,
+    /// An extra node that votes for quorum but runs no database
     #[arg(long, value_name = "NODE")]
-    pub(super) witness: Option<String>,
-    /// The address that applications use: it goes where the primary is
-    #[arg(long, value_name = "IP/LENGTH", required_unless_present = "adopt")]
-    pub(super) address: Option<String>,
-    /// Take over this node's cluster, which has ocf:heartbeat:mysql or mariadb
+    witness: Option<String>,
+    /// Replace ocf:heartbeat:mysql or ocf:heartbeat:mariadb in this node's running cluster
     #[arg(long, conflicts_with_all = ["nodes", "witness", "address", "data_from", "sbd"])]
     pub(super) adopt: bool,
-    /// What switches a lost machine off, such as 'fence_ipmilan ip=192.0.2.11 pcmk_host_list=web1 ...'; may be repeated
-    #[arg(long, value_name = "'AGENT NAME=VALUE ...'")]
-    pub(super) fence: Vec<String>,
-    /// Read fence devices from a file of mode 0600, one per line; keeps passwords out of the process list and shell history
-    #[arg(long, value_name = "FILE", value_parser = fence_secrets::absolute, conflicts_with_all = ["sbd", "without_fencing"])]
-    pub(super) fence_file: Option<PathBuf>,
-    /// In place of a device, with three machines or more: one that loses the others is reset by its own watchdog (diskless SBD)
-    #[arg(long, conflicts_with_all = ["fence", "without_fencing"])]
-    pub(super) sbd: bool,
-    /// Without either: after the loss of a machine, the cluster waits for a person
-    #[arg(long, conflicts_with = "fence")]
+    /// Fence with watchdogs (diskless SBD) instead of devices; needs at least three nodes
+    #[arg(long, conflicts_with_all = ["fence", "fence_file", "without_fencing"])]
+    sbd: bool,
+    /// Use no fence device: after a node is lost, failover waits for `baton confirm-off`
+    #[arg(long, conflicts_with_all = ["fence", "fence_file"])]
     pub(super) without_fencing: bool,
-    /// Who reaches the database besides the nodes, or "all"; may be repeated. By default whoever can today
-    #[arg(long, value_name = "IP[/LENGTH]")]
-    pub(super) client: Vec<String>,
-    /// Do not switch a replica off, and the primary over and back, at the end
+    /// An address or network that may connect to the database, or "all"; repeatable. Default: whoever can connect today
+    #[arg(long, value_name = "IP[/PREFIX]")]
+    client: Vec<String>,
+    /// Skip the final drill, which tests fencing and a switchover
     #[arg(long)]
     pub(super) without_drill: bool,
-    /// The node whose data stay, where several have some
+    /// The initial primary, if several nodes have data
     #[arg(long, value_name = "NODE")]
-    pub(super) data_from: Option<String>,
+    data_from: Option<String>,
+    #[command(flatten)]
+    pub(super) common: CommonOptions,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct AddOptions {
+    /// Host name of the new node
+    node: String,
+    #[command(flatten)]
+    pub(super) common: CommonOptions,
+}
+
+#[derive(clap::Args)]
+pub(super) struct CommonOptions {
+    /// A fence device, such as 'fence_ipmilan ip=192.0.2.11 pcmk_host_list=web1 ...'; repeatable
+    #[arg(long, value_name = "'AGENT NAME=VALUE ...'")]
+    fence: Vec<String>,
+    /// Read fence devices from a file of mode 0600, one per line; keeps passwords out of the process list and shell history
+    #[arg(long, value_name = "FILE", value_parser = |path: &str| std::path::absolute(path))]
+    fence_file: Option<PathBuf>,
     /// DELETE the current data of every node that gets a copy, instead of keeping it
     #[arg(long)]
-    pub(super) discard_old: bool,
-    /// Only print the files and commands
+    discard_old: bool,
+    /// Print the plan with its files and commands, and change nothing
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
     pub(super) consent: Consent,
 }
 
-pub(super) fn wanted(options: &Options) -> Result<Wanted> {
-    let typed = options.address.as_deref().unwrap_or_default();
-    let network = Network::parse(typed).filter(|network| typed.contains('/') && network.length > 0);
-    let Network { address, length } = network.ok_or_else(|| {
-        Error::parameter(
-            "--address",
-            typed,
-            "an address with its network's length: 192.0.2.100/24",
+impl SetupOptions {
+    /// `cluster`: the cluster that runs baton's agent on this node, if any.
+    pub(super) fn spec(&self, cluster: Option<&ClusterContext>) -> Result<ClusterSpec> {
+        let mut spec = match (self.adopt, cluster) {
+            (true, None) => {
+                let context = ClusterContext::around(PATIENT, adoptable_resource)?;
+                let (resource, kept) = (Box::new(context.resource.clone()), kept_parameters(&context));
+                self.adoption(&context, |_| Mode::Adopt { resource, kept })?
+            }
+            (true, Some(context)) => self.adoption(context, |primary| Mode::FinishAdoption { primary })?,
+            (false, _) => self.listed_nodes(cluster)?,
+        };
+        for text in &self.client {
+            let expected = "an IP address, a network such as 192.0.2.0/24, or all";
+            let networks = if text == "all" {
+                vec!["0.0.0.0/0", "::/0"]
+            } else {
+                vec![text.as_str()]
+            };
+            for network in networks {
+                let network = firewall::parse_network(network);
+                spec.clients
+                    .push(network.ok_or_else(|| Error::parameter("--client", text, expected))?);
+            }
+        }
+        require_devices(&spec, &spec.nodes)?;
+        Ok(spec)
+    }
+
+    fn listed_nodes(&self, cluster: Option<&ClusterContext>) -> Result<ClusterSpec> {
+        let text = self.address.as_deref().unwrap_or_default();
+        let vip = text.parse::<IpNet>().ok().filter(|vip| vip.prefix_len() > 0);
+        let expected = "an IP address with its prefix length, such as 192.0.2.100/24";
+        let vip = vip.ok_or_else(|| Error::parameter("--address", text, expected))?;
+        if let [only] = &self.nodes[..] {
+            return Err(Error::parameter("NODE", only, "at least two database servers"));
+        }
+        let mode = match cluster.and_then(|context| Some((context, context.primary()?))) {
+            None => Mode::Create,
+            Some((context, primary)) => Mode::Reconfigure {
+                primary,
+                old_vip: replaced_vip(context, vip.addr())?,
+            },
+        };
+        let mut spec = self.common.spec(mode, self.nodes.clone(), self.witness.clone(), vip)?;
+        spec.data_from.clone_from(&self.data_from);
+        spec.node_ids = corosync_conf()?.node_ids();
+        if cluster.is_some_and(ClusterContext::has_watchdogs) {
+            spec.sbd = Sbd::AlreadyEnabled;
+        } else if self.sbd && spec.nodes.len() < sbd::MIN_NODES {
+            let message = "--sbd needs at least three nodes, so that a majority remains: add --witness NODE";
+            return Err(Error::State(message.to_owned()));
+        } else if self.sbd {
+            spec.sbd = Sbd::Enable;
+        }
+        Ok(spec)
+    }
+
+    fn adoption(&self, context: &ClusterContext, mode: impl FnOnce(String) -> Mode) -> Result<ClusterSpec> {
+        let Resource {
+            id, top, parameters, ..
+        } = &context.resource;
+        let refuse = |why: String| Err(Error::State(format!("{why}. Nothing was changed")));
+        let Some(primary) = context.primary() else {
+            return refuse(format!("{id} is not promoted on any node: crm resource start {top}"));
+        };
+        let nodes = context.nodes();
+        nodes.iter().try_for_each(|node| context.require_service(node))?;
+        if !context.addresses_are_on(&primary) {
+            return refuse(format!(
+                "a virtual IP of {top} is not running on {primary}: crm_mon --one-shot --inactive"
+            ));
+        }
+        for (name, default) in DEFAULT_PATHS {
+            let value = parameters
+                .get(name)
+                .map_or(default, |value| value.trim_end_matches('/'));
+            if value.replace("/var/run/", "/run/") != default {
+                return refuse(format!(
+                    "{id} has {name}={value}, but --adopt needs {default}: see docs/manual-setup.md"
+                ));
+            }
+        }
+        let mut spec = self
+            .common
+            .spec(mode(primary.clone()), nodes.clone(), None, current_vip(context)?)?;
+        spec.node_ids = nodes.into_iter().zip(1..).collect();
+        spec.data_from = Some(primary);
+        let switches = ["stonith-enabled", "fencing-enabled"].map(|name| context.configuration.option(name));
+        spec.has_fencing |= switches.into_iter().flatten().all(is_true);
+        Ok(spec)
+    }
+}
+
+impl AddOptions {
+    pub(super) fn spec(&self, context: &ClusterContext) -> Result<ClusterSpec> {
+        let no_primary = || Error::State("the cluster has no primary to copy from: baton status".to_owned());
+        let (primary, node) = (context.primary().ok_or_else(no_primary)?, self.node.clone());
+        let (node_ids, database_nodes) = (own_members()?, context.nodes());
+        // The node may be listed already: as the witness, or after an interrupted run.
+        let others = node_ids.keys().filter(|name| **name != node).cloned();
+        let (mut nodes, mut witness): (Vec<_>, Vec<_>) = others.partition(|name| database_nodes.contains(name));
+        nodes.push(node.clone());
+        let mode = Mode::Add { primary, node };
+        let mut spec = self.common.spec(mode, nodes, witness.pop(), current_vip(context)?)?;
+        if !node_ids.contains_key(&self.node) {
+            require_devices(&spec, std::slice::from_ref(&self.node))?;
+        }
+        spec.node_ids = node_ids;
+        if context.has_watchdogs() {
+            spec.sbd = Sbd::AlreadyEnabled;
+        }
+        Ok(spec)
+    }
+}
+
+impl CommonOptions {
+    fn spec(&self, mode: Mode, mut nodes: Vec<String>, witness: Option<String>, vip: IpNet) -> Result<ClusterSpec> {
+        nodes.extend(witness.clone());
+        for (at, name) in nodes.iter().enumerate() {
+            // Names end up in XPath expressions and crmsh commands.
+            let is_plain = name
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
+            if !is_plain || name.starts_with('-') || name.is_empty() {
+                return Err(Error::parameter("NODE", name, "a host name"));
+            }
+            if nodes[..at].contains(name) {
+                return Err(Error::parameter("NODE", name, "each node once"));
+            }
+        }
+        let mut devices = self
+            .fence
+            .iter()
+            .map(|text| FenceDevice::parse(text))
+            .collect::<Result<Vec<_>>>()?;
+        if let Some(path) = &self.fence_file {
+            devices.extend(fence::read_file(path)?);
+        }
+        Ok(ClusterSpec {
+            has_fencing: mode.primary().is_some(),
+            mode,
+            nodes,
+            witness,
+            node_ids: BTreeMap::new(),
+            vip,
+            data_from: None,
+            clients: Vec::new(),
+            devices,
+            sbd: Sbd::Off,
+            discard_old: self.discard_old,
+        })
+    }
+}
+
+/// If any fence device is given, these nodes need one each.
+fn require_devices(spec: &ClusterSpec, nodes: &[String]) -> Result<()> {
+    for node in nodes {
+        if !spec.devices.is_empty() && !spec.devices.iter().any(|device| device.fences(node)) {
+            let fix = format!("add --fence 'AGENT NAME=VALUE ... pcmk_host_list={node}'");
+            return Err(Error::State(format!("no fence device is given for {node}: {fix}")));
+        }
+    }
+    Ok(())
+}
+
+/// The node IDs of the cluster that `baton setup` created on this node.
+pub(super) fn own_members() -> Result<BTreeMap<String, usize>> {
+    let ids = corosync_conf()?.node_ids();
+    if ids.is_empty() {
+        let message = "this cluster was not created by `baton setup`: edit corosync.conf on all nodes, then set clone-max \
+                       (see docs/membership.md)";
+        return Err(Error::State(message.to_owned()));
+    }
+    Ok(ids)
+}
+
+/// The virtual IPs that follow the primary.
+pub(super) fn vips(context: &ClusterContext) -> Vec<IpNet> {
+    let parse = |resource: &Resource| {
+        let ip: IpAddr = resource.parameters.get("ip")?.parse().ok()?;
+        let prefix = resource
+            .parameters
+            .get("cidr_netmask")
+            .and_then(|text| text.parse().ok());
+        Some(
+            prefix
+                .and_then(|prefix| IpNet::new(ip, prefix).ok())
+                .unwrap_or(ip.into()),
         )
-    })?;
-    let is_wrong = |name: &&String| {
-        let plain = name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
-        !plain || name.starts_with('-') || name.is_empty()
     };
-    let nodes = [&options.nodes[..], options.witness.as_slice()].concat();
-    if let Some(name) = nodes.iter().chain(&options.data_from).find(is_wrong) {
-        return Err(Error::parameter("NODE", name, "the name of a machine"));
-    }
-    let twice = |name: &&String| nodes.iter().filter(|other| other == name).count() > 1;
-    if let Some(name) = nodes.iter().find(twice) {
-        return Err(Error::parameter("NODE", name, "each machine once"));
-    }
-    if let [only] = &options.nodes[..] {
-        return Err(Error::parameter("NODE", only, "at least two servers"));
-    }
-    if options.sbd && nodes.len() < sbd::LEAST_NODES {
-        let text = "--sbd needs a majority, which two machines that lose each other do not have: add --witness NODE";
-        return Err(Error::State(text.to_owned()));
-    }
-    Ok(Wanted {
-        sbd: options.sbd,
-        discard_old: false,
-        clients: Vec::new(),
-        nodes,
-        witness: options.witness.clone(),
-        address,
-        prefix: length,
-        data_from: options.data_from.clone(),
-        known: members::known()?,
-        adopts: false,
+    context.addresses().iter().filter_map(parse).collect()
+}
+
+fn current_vip(context: &ClusterContext) -> Result<IpNet> {
+    vips(context).first().copied().ok_or_else(|| {
+        let top = &context.resource.top;
+        Error::State(format!(
+            "no virtual IP is colocated with the promoted role of {top}: see docs/manual-setup.md"
+        ))
     })
 }
 
-/// `adds`: the nodes that the cluster has have theirs.
-pub(super) fn devices(options: &Options, wanted: &Wanted, adds: bool) -> Result<Vec<Device>> {
-    let devices = options.fence.iter().map(|text| Device::parse(text));
-    let mut devices: Vec<Device> = devices.collect::<Result<_>>()?;
-    if let Some(path) = &options.fence_file {
-        devices.extend(fence_secrets::read(path)?);
+fn replaced_vip(context: &ClusterContext, wanted: IpAddr) -> Result<Option<String>> {
+    let vips = vips(context);
+    if vips.is_empty() || vips.iter().any(|vip| vip.addr() == wanted) {
+        return Ok(None);
     }
-    let is_fenced = |node: &String| {
-        let has_one = adds && wanted.knows(node);
-        devices.is_empty() || has_one || devices.iter().any(|device| device.is_for(node))
-    };
-    if let Some(node) = wanted.nodes.iter().find(|node| !is_fenced(node)) {
-        return Err(Error::State(format!(
-            "no device switches {node} off: one more --fence 'AGENT NAME=VALUE ... pcmk_host_list={node}'"
-        )));
+    let current = Vec::from_iter(vips.iter().map(|vip| vip.addr().to_string())).join(", ");
+    match &context.addresses()[..] {
+        [only] if only.id == VIP_RESOURCE => Ok(Some(current)),
+        _ => Err(Error::State(format!(
+            "this cluster has the virtual IPs {current}: pass one of them to --address, and change them with crm or pcs"
+        ))),
     }
-    Ok(devices)
 }
 
-pub(super) fn clients(options: &Options) -> Result<Vec<Network>> {
-    if options.client.iter().any(|typed| typed == "all") {
-        return Ok(Network::ALL.to_vec());
+fn adoptable_resource(configuration: &Configuration) -> Result<Resource> {
+    let mut found = configuration.resources();
+    found.retain(|resource| ADOPTABLE_AGENTS.contains(&resource.agent.as_str()) && resource.is_promotable());
+    if let [only] = &found[..] {
+        return Ok(only.clone());
     }
-    let wrong = |typed: &str| Error::parameter("--client", typed, "an address, a network such as 192.0.2.0/24, or all");
-    let typed = options.client.iter();
-    typed
-        .map(|typed| Network::parse(typed).ok_or_else(|| wrong(typed)))
-        .collect()
+    let (agents, count) = (ADOPTABLE_AGENTS.join(" or "), found.len());
+    Err(Error::State(format!(
+        "--adopt needs exactly one promotable clone of {agents}, but this cluster has {count}"
+    )))
+}
+
+fn kept_parameters(context: &ClusterContext) -> Pairs {
+    let (parameters, mut kept) = (&context.resource.parameters, Vec::new());
+    if let Some(value) = parameters.get("additional_parameters") {
+        kept.push(("additional_parameters".to_owned(), value.clone()));
+    }
+    let reader = parameters.get("reader_attribute").map_or("readable", String::as_str);
+    let constraints = context.configuration.constraints().iter();
+    if constraints
+        .flat_map(|constraint| constraint.all("expression"))
+        .any(|rule| rule.text("attribute") == reader)
+    {
+        kept.push(("reader_attribute".to_owned(), reader.to_owned()));
+    }
+    kept
 }

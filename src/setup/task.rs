@@ -1,69 +1,81 @@
-//! What a node does on itself for `baton setup`. Each task may be repeated.
+//! What one node does for a setup command. A task arrives on stdin, with its secrets, and is answered on stdout.
+//!
+//! It runs in a process of its own, even on the local node, so neither Ctrl-C nor a lost connection stops it halfway.
 
-use std::io::Read;
+use std::path::Path;
+use std::time::Duration;
 
+use nix::sys::signal::SigSet;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
-use super::QUICK;
-use super::adoption::{self, Exchange};
-use super::change::Change;
-use super::firewall::{self, Round};
-use super::look::{self, Question};
-use super::prepare;
-use super::release::{self, Release};
-use super::take_over::{self, Former};
-use crate::context::ClusterContext;
+use super::apply::journal;
+use super::facts::node::{self, Query};
+use super::facts::ports::PortProbe;
+use super::plan::change::Change;
+use super::plan::step::Phase;
 use crate::error::{Error, Result};
-use crate::mysql::admin::provision;
+use crate::output;
+use crate::sys::deadline::Deadline;
+use crate::sys::files::{self, Lock, RUN_DIRECTORY};
 
-/// Not `Debug`: some have secrets.
+/// The hidden command that runs a task.
+pub(super) const COMMAND: &str = "carry-out";
+/// Held on its own node by a running setup command. Every command checks it on all other nodes after taking its own, so of two
+/// concurrent commands at least one sees the other.
+pub(super) const COMMAND_LOCK: &str = "setup.lock";
+/// Held by a running task, which may outlive its command.
+const TASK_LOCK: &str = "setup-task.lock";
+
+/// Not `Debug`: changes contain secrets.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Task {
-    Look(Question),
-    Knock(Round),
-    Change(Vec<Change>),
-    /// Stops the server of the distribution, and has the cluster serve the same data. If that fails, the former serves again.
-    TakeOver {
-        former: Former,
-        /// Of Pacemaker, for crmsh.
-        configuration: String,
-    },
-    /// The same where another agent of the cluster serves the data.
-    Adopt(Exchange),
-    /// Answers whether a server can be started on the data.
+    IsCommandRunning,
+    IsTaskRunning,
+    Facts(Query),
+    ProbePorts(PortProbe),
     HasCompleteData,
-    /// Leaves the cluster.
-    Leave,
-    /// Goes on without the cluster.
-    Release(Release),
-    /// Makes the accounts that copies need, on the primary.
-    Accounts,
+    Apply(Vec<Change>, Phase),
+    Commit,
+    RollBack,
 }
 
-/// Reads a task from stdin, and prints its answer.
-pub(super) fn main() -> Result<()> {
-    let mut text = String::new();
-    let read = std::io::stdin().read_to_string(&mut text);
-    read.map_err(|error| Error::os("reading the task", error))?;
-    let task = serde_json::from_str(&text).map_err(|error| Error::State(format!("no task: {error}")))?;
-    crate::output::say(&carry_out(task)?);
+pub(super) fn try_lock(name: &str) -> Result<Option<Lock>> {
+    files::private_directory(Path::new(RUN_DIRECTORY))?;
+    Lock::try_take(&Path::new(RUN_DIRECTORY).join(name))
+}
+
+pub(crate) fn serve_task() -> Result<()> {
+    // Services that a task starts must not inherit the signals that the command has blocked.
+    SigSet::all()
+        .thread_unblock()
+        .map_err(|errno| Error::os("unblocking signals", errno))?;
+    let task =
+        serde_json::from_reader(std::io::stdin().lock()).map_err(|error| Error::os("reading the task", error))?;
+    output::say(&output::shown(&run(task).map_err(|error| error.to_string()))?);
     Ok(())
 }
 
-fn carry_out(task: Task) -> Result<String> {
+fn run(task: Task) -> Result<Value> {
+    let exclusively = |work: &dyn Fn() -> Result<()>| {
+        let deadline = Deadline::after(Duration::from_secs(10));
+        let _lock = deadline.poll("another setup task to finish", Duration::from_millis(50), || {
+            try_lock(TASK_LOCK)
+        })?;
+        work().map(|()| Value::Null)
+    };
     match task {
-        Task::Look(question) => return crate::output::shown(&look::look(&question)?),
-        Task::Knock(round) => return crate::output::shown(&firewall::play(&round)),
-        Task::HasCompleteData => return crate::output::shown(&prepare::has_complete_data()?),
-        Task::Change(changes) => changes.iter().try_for_each(Change::carry_out)?,
-        Task::TakeOver { former, configuration } => take_over::take_over(&former, &configuration)?,
-        Task::Adopt(exchange) => adoption::exchange(&exchange)?,
-        Task::Leave => prepare::leave()?,
-        Task::Release(release) => release::release(&release)?,
-        Task::Accounts => {
-            let context = ClusterContext::find(None, QUICK)?;
-            provision::make_accounts(&context.resource, &context.own_name)?;
-        }
+        Task::IsCommandRunning => Ok(json!(try_lock(COMMAND_LOCK)?.is_none())),
+        Task::IsTaskRunning => Ok(json!(try_lock(TASK_LOCK)?.is_none())),
+        Task::Facts(query) => to_json(&node::gather(&query)?),
+        Task::ProbePorts(probe) => to_json(&probe.run()),
+        Task::HasCompleteData => Ok(json!(node::has_complete_data()?)),
+        Task::Apply(changes, phase) => exclusively(&|| journal::apply(&changes, phase)),
+        Task::Commit => exclusively(&journal::commit),
+        Task::RollBack => exclusively(&journal::roll_back),
     }
-    Ok("null".to_owned())
+}
+
+fn to_json(answer: &impl Serialize) -> Result<Value> {
+    serde_json::to_value(answer).map_err(|error| Error::os("writing the answer", error))
 }

@@ -31,6 +31,19 @@ pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
     sync_directory(directory).map_err(failed)
 }
 
+/// Like [`replace`], with this mode, and creates missing directories.
+pub(crate) fn install(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
+    create_parent(path)?;
+    replace(path, bytes)?;
+    let permissions = std::os::unix::fs::PermissionsExt::from_mode(mode);
+    std::fs::set_permissions(path, permissions).map_err(|error| Error::file("cannot set the mode of", path, error))
+}
+
+pub(crate) fn create_parent(path: &Path) -> Result<()> {
+    let directory = path.parent().unwrap_or(Path::new("/"));
+    std::fs::create_dir_all(directory).map_err(|error| Error::file("cannot create directory", directory, error))
+}
+
 fn write_whole(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     let mut file = create_private(path)?;
     file.write_all(bytes)?;

@@ -8,3 +8,9 @@ pub(crate) fn bytes<const LENGTH: usize>() -> std::io::Result<[u8; LENGTH]> {
     File::open("/dev/urandom")?.read_exact(&mut bytes)?;
     Ok(bytes)
 }
+
+/// `LENGTH` random bytes in hexadecimal.
+pub(crate) fn hex<const LENGTH: usize>() -> crate::error::Result<String> {
+    let bytes: [u8; LENGTH] = bytes().map_err(|error| crate::error::Error::os("reading random numbers", error))?;
+    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+}

@@ -56,14 +56,14 @@ pub(super) const ANNOUNCEMENT: &str = "Tables and rows that only n2 has will not
 pub(super) fn check_dry_run(nodes: &Nodes, setup: &str, client: &str) {
     sql(nodes, "n1", client, "CREATE TABLE shop.cache (id INT) ENGINE=MEMORY");
     let dry_run = setup.replace("backend=", &format!("password={SECRET} backend=")) + " --dry-run";
-    let step = format!("{ANNOUNCEMENT} baton rebuild n2");
     expect(
         nodes,
         &dry_run,
         0,
         &[
-            &step,
-            r#"password="***" backend="docker""#,
+            ANNOUNCEMENT,
+            "baton rebuild n2 --from n1",
+            r#"password="***" backend=docker"#,
             "ALTER TABLE `shop`.`cache` ENGINE=InnoDB",
         ],
     );

@@ -1,6 +1,6 @@
 //! Servers that somebody has made highly available in another way.
 
-use super::hindered::{BROKEN, MENDED};
+use super::failures::{BROKEN, FIXED};
 use super::*;
 
 /// Servers of which each is the replica of the other, and keepalived, which moves the address: as old tutorials build it.
@@ -27,6 +27,17 @@ fn a_pair_with_keepalived_becomes_a_cluster() {
     nodes.start_client();
     nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
     nodes.wait_for_writes();
+    nodes.sh("n1", BROKEN).expect(0);
+    nodes.type_there(&format!("{}; [ $? = 2 ] && {FIXED}", setup(2)));
+    nodes.wait_for_writes();
+    for node in ["n1", "n2"] {
+        nodes
+            .sh(
+                node,
+                "pgrep -x keepalived && mariadb --vertical --execute 'SHOW SLAVE STATUS' | grep 'SQL_Running: Yes'",
+            )
+            .expect(0);
+    }
     nodes.type_there(&setup(2));
     nodes.wait_for_writes();
     eprintln!("writes interrupted for {:?}", nodes.longest_gap());
@@ -66,7 +77,6 @@ location rather-n1 sql-all role=Promoted 200: n1
 END"#;
 
 #[test]
-#[ignore = "three minutes"]
 fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
     adopt(OTHER_AGENT);
 }
@@ -97,12 +107,16 @@ fn adopt(configuration: &str) {
     let adopt = setup(2).replace(&format!("n1 n2 --address {ADDRESS}/24"), "--adopt");
     nodes.sh("n1", BROKEN).expect(0);
     let told = words(&nodes.type_there(&format!("{adopt}; [ $? = 2 ]")));
-    assert!(told.contains("served by ocf:heartbeat:"), "{told}");
+    assert!(told.contains("All nodes were rolled back"), "{told}");
+    nodes.until(
+        "n1",
+        "crm_mon --one-shot --show-detail | grep 'ocf:heartbeat:m.*Unpromoted n2'",
+    );
     nodes.wait_for_writes();
-    nodes.sh("n1", &format!("{MENDED}; true >/tmp/times")).expect(0);
+    nodes.sh("n1", &format!("{FIXED}; true >/tmp/times")).expect(0);
     eprintln!("{}", nodes.type_there(&adopt));
     eprintln!("writes interrupted for {:?}", nodes.longest_gap());
-    assert!(nodes.type_there(&adopt).contains("n1 is primary already"));
+    assert!(nodes.type_there(&adopt).contains("n1 is already the primary"));
     nodes.type_there("mariadb --execute 'SELECT @@max_connections' | grep 222");
     a_failover_loses_nothing(&nodes, "mariadb");
 }
@@ -128,7 +142,7 @@ fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
     }
     nodes.type_there(&format!("echo {ADDRESS} >/tmp/host"));
     let told = words(&nodes.type_there(&setup(2)));
-    assert!(told.contains("open to the nodes, 10.97.0.0/24,"), "{told}");
+    assert!(told.contains("open only to the nodes, 10.97.0.0/24,"), "{told}");
     nodes.sh("n1", "grep -v '^#' /etc/network/interfaces").expect(1);
     nodes
         .sh(

@@ -4,11 +4,11 @@ use super::*;
 
 /// How an obstacle is put in the way, on which node, what is said of it, and how it is taken away.
 const OBSTACLES: [[&str; 4]; 7] = [
-    ["n2", "hostname other", "calls itself other", "hostname n2"],
+    ["n2", "hostname other", "its host name is other", "hostname n2"],
     [
         "n2",
         "cp /etc/hosts /tmp; { echo 127.0.1.1 n1; grep -v n1 /tmp/hosts; } >/etc/hosts",
-        "takes n1 for 127.0.1.1",
+        "resolves n1 to the loopback address 127.0.1.1",
         "cp /tmp/hosts /etc",
     ],
     [
@@ -26,7 +26,7 @@ const OBSTACLES: [[&str; 4]; 7] = [
     [
         "n1",
         "truncate --size 10T /var/lib/mysql/shop/huge",
-        "and the copy needs",
+        "but the copy needs",
         "rm /var/lib/mysql/shop/huge",
     ],
     [
@@ -39,7 +39,7 @@ const OBSTACLES: [[&str; 4]; 7] = [
         "n2",
         "nft 'table inet wall { chain in { type filter hook input priority 0; th dport { 5405, 4444 } reject; \
          tcp dport 3306 drop; }; }'",
-        "n2: n1 does not reach it at UDP 5405, TCP 3306, TCP 4444",
+        "n2: a firewall blocks UDP 5405, TCP 3306, TCP 4444 from n1",
         "nft delete table inet wall",
     ],
 ];
@@ -92,7 +92,7 @@ fn what_is_left_open_is_asked_and_the_port_stays_closed_to_others() {
         "(echo '{answers}'; while sleep 1; do echo n; done) | script --quiet --return --command '{short}' /dev/null"
     ));
     assert!(
-        told.contains("One of n1, n2") && told.contains("it begins with an agent"),
+        told.contains("Enter one of n1, n2") && told.contains("it must start with a fence agent"),
         "{told}"
     );
     nodes.type_there("crm_resource --list | grep fence-n2 && ssh n2 'ls -d /var/lib/mysql/.baton/before-setup-*/blog'");

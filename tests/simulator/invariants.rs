@@ -88,6 +88,31 @@ fn diverged(world: &World) -> Option<String> {
     })
 }
 
+/// Whether a node may be promoted and can fetch what the `heard` nodes have.
+fn can_catch_up(world: &World, node: usize, heard: &[usize]) -> bool {
+    let serving = world.writable().into_iter().any(|other| other != node);
+    let held = world.machines[node].record.quarantined;
+    // What another node has not executed cannot be fetched.
+    let broken = heard.iter().chain([&node]).any(|other| {
+        let link = world.machines[*other].server.link.as_ref();
+        link.is_some_and(|link| {
+            link.applier != super::server::Applier::Running && (*other == node || !link.relay.is_empty())
+        })
+    });
+    let alike = heard.iter().all(|other| {
+        let (one, two) = (&world.machines[node].server, &world.machines[*other].server);
+        one.binlog.iter().zip(&two.binlog).all(|(mine, theirs)| mine == theirs)
+    });
+    // Its own transactions cannot be fetched.
+    let own = &world.machines[node].server;
+    let whole = heard.iter().all(|other| {
+        let theirs = &world.machines[*other].server.binlog;
+        let mut written_here = theirs.iter().filter(|transaction| transaction.gtid.server == own.id);
+        written_here.all(|transaction| own.binlog.contains(transaction))
+    });
+    alike && whole && !serving && !held && !broken
+}
+
 /// Why a promotion that was refused should not have been: enough of the ackers answer, nothing diverged,
 /// and nobody else serves.
 pub(super) fn needless(world: &World, node: usize, reason: &str) -> Option<String> {
@@ -143,26 +168,6 @@ pub(super) fn needless(world: &World, node: usize, reason: &str) -> Option<Strin
             || reports.any(|gtids| promised.iter().all(|position| gtids.has_received(position)))
     };
     let covered = baseline.is_none_or(reached);
-    let serving = world.writable().into_iter().any(|other| other != node);
-    let held = world.machines[node].record.quarantined;
-    // What another node has not executed cannot be fetched.
-    let broken = heard.iter().chain([&node]).any(|other| {
-        let link = world.machines[*other].server.link.as_ref();
-        link.is_some_and(|link| {
-            link.applier != super::server::Applier::Running && (*other == node || !link.relay.is_empty())
-        })
-    });
-    let alike = heard.iter().all(|other| {
-        let (one, two) = (&world.machines[node].server, &world.machines[*other].server);
-        one.binlog.iter().zip(&two.binlog).all(|(mine, theirs)| mine == theirs)
-    });
-    // Its own transactions cannot be fetched.
-    let own = &world.machines[node].server;
-    let whole = heard.iter().all(|other| {
-        let theirs = &world.machines[*other].server.binlog;
-        let mut written_here = theirs.iter().filter(|transaction| transaction.gtid.server == own.id);
-        written_here.all(|transaction| own.binlog.contains(transaction))
-    });
-    let needless = informed && covered && alike && whole && !serving && !held && !broken;
+    let needless = informed && covered && can_catch_up(world, node, &heard);
     needless.then(|| format!("{} was refused although nothing is missing: {reason}", NAMES[node]))
 }

@@ -4,7 +4,7 @@
 set -Eeuo pipefail
 
 # Most servers have Python, which takes longer to install than all that the cluster needs.
-installed=(openssh-client openssh-server iproute2 procps tini busybox python3)
+installed=(openssh-client openssh-server iproute2 procps tini busybox python3 sudo)
 downloaded=(corosync pacemaker pacemaker-cli-utils crmsh nftables)
 case ${LAB_FLAVOUR:?is not set} in
     # Accounts of packages are made by systemd-sysusers. Asked for by nobody else, that would bring all of systemd along.

@@ -58,12 +58,12 @@ pub(crate) struct Installed {
     /// Tables of which a copy would not have the rows.
     pub(crate) not_copied: Vec<String>,
     /// None: it could not be asked.
-    pub(crate) habits: Option<Habits>,
+    pub(crate) settings: Option<ServerSettings>,
 }
 
 /// What people rely on, besides the data.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Habits {
+pub(crate) struct ServerSettings {
     pub(crate) port: u16,
     pub(crate) runs_events: bool,
     /// The addresses at which it answers, besides this machine's loopback; none: all, for all that is known.
@@ -82,22 +82,10 @@ pub(crate) struct Habits {
 }
 
 impl Installed {
-    /// The parameters with which a cluster has it go on as before.
-    pub(crate) fn parameters(&self, encrypts: bool) -> String {
-        let runs_events = self.habits.as_ref().is_some_and(|habits| habits.runs_events);
-        let events = if runs_events { " event_scheduler=true" } else { "" };
-        // Each server has a certificate of its own making, which nothing could verify.
-        let tls = if encrypts {
-            "replication_ssl=true replication_ssl_verify=false"
-        } else {
-            ""
-        };
-        format!("{tls}{events}")
-    }
-
     /// A server that makes itself a certificate lacks TLS only because somebody wants that.
     pub(crate) fn can_encrypt(&self) -> bool {
-        self.product.certificate_settings().is_some() || !self.habits.as_ref().is_some_and(|habits| habits.lacks_tls)
+        self.product.certificate_settings().is_some()
+            || !self.settings.as_ref().is_some_and(|settings| settings.lacks_tls)
     }
 }
 
@@ -132,7 +120,7 @@ pub(crate) fn look(resource: &Resource, own_name: &str) -> Result<Option<Install
         // Half a copy goes first.
         free: free_space(&config.datadir).unwrap_or_default() + give::size(&files::new_data(&config.datadir)),
         datadir: config.datadir.display().to_string(),
-        habits: habits(&config).ok().filter(|_| running),
+        settings: settings(&config).ok().filter(|_| running),
         running,
         refusal,
         is_replica: link.as_ref().is_some_and(works),
@@ -147,7 +135,10 @@ pub(crate) fn look(resource: &Resource, own_name: &str) -> Result<Option<Install
 pub(crate) fn keep_data(resource: &Resource, own_name: &str) -> Result<()> {
     let config = config::of(resource, own_name, ASK)?.1;
     if daemon::find(&config.datadir)? != Liveness::Absent {
-        let text = format!("a server still runs on {}: stop it", config.datadir.display());
+        let text = format!(
+            "a database server is still running on {}: stop it",
+            config.datadir.display()
+        );
         return Err(Error::State(text));
     }
     files::run(&config, files::KEEP)
@@ -159,6 +150,11 @@ pub(crate) fn keep_data(resource: &Resource, own_name: &str) -> Result<()> {
 /// When the account of the server cannot write there.
 pub(crate) fn await_data(resource: &Resource, own_name: &str) -> Result<()> {
     files::run(&config::of(resource, own_name, ASK)?.1, files::AWAIT)
+}
+
+/// Reverts [`await_data`].
+pub(crate) fn cancel_await_data(resource: &Resource, own_name: &str) -> Result<()> {
+    files::run(&config::of(resource, own_name, ASK)?.1, files::END)
 }
 
 /// Whether a server can be started on this node's data: it exists, and no rebuild or setup has left it incomplete.
@@ -213,7 +209,7 @@ pub(crate) fn make_accounts(resource: &Resource, own_name: &str) -> Result<()> {
     statements.try_for_each(|statement| connection.run(statement))
 }
 
-fn habits(config: &Config) -> Result<Habits> {
+fn settings(config: &Config) -> Result<ServerSettings> {
     let mut connection = connect::local_connection(config, ASK)?;
     let variables = connection.rows(VARIABLES)?;
     let variable = |name: &str| {
@@ -232,7 +228,7 @@ fn habits(config: &Config) -> Result<Habits> {
     let local = local.iter().filter_map(|row| row.get(&["name"]).filter(is_persons));
     let sessions = connection.rows(SESSIONS)?;
     let session = |row: &Row| Some((row.get(&["place"])?.to_owned(), row.get(&["accounts"])?.to_owned()));
-    Ok(Habits {
+    Ok(ServerSettings {
         port: variable("port").parse().unwrap_or_default(),
         runs_events: variable("event_scheduler") == "ON",
         bound: bound(variable("bind_address")),
@@ -274,7 +270,7 @@ fn schemas(datadir: &Path) -> Result<Vec<String>> {
     let mut names: Vec<String> = names
         .filter(|name| !SYSTEM.contains(&name.as_str()) && !name.starts_with(['#', '.']))
         .collect();
-    names.extend(files::is_being_kept(datadir).then(|| "data that are being kept".to_owned()));
+    names.extend(files::is_being_kept(datadir).then(|| "data that is being moved aside".to_owned()));
     names.sort();
     Ok(names)
 }

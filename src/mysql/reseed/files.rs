@@ -44,7 +44,7 @@ pub(super) const LOGS: &str = "logs";
 /// Puts these back.
 pub(super) const LOGS_BACK: &str = "logs-back";
 /// Says that the new data are whole.
-pub(super) const END: &str = "end";
+pub(crate) const END: &str = "end";
 /// Deletes the binary logs that [`LOGS`] has just put aside.
 pub(super) const DISCARD_LOGS: &str = "discard-logs";
 /// Renames the old data to a `before-setup-` directory, which does not block an automatic rebuild.

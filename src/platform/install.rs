@@ -1,0 +1,61 @@
+//! Installs the running binary where baton's package would put it.
+
+use std::fs::File;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use sha2::{Digest, Sha256};
+
+use super::systemd;
+use crate::error::{Error, Result};
+use crate::sys::files;
+
+pub(crate) const RUNNING: &str = "/proc/self/exe";
+pub(crate) const INSTALLED: &str = "/usr/sbin/baton";
+pub(crate) const FLOATING_IP: &str = "/usr/lib/ocf/resource.d/baton/floating-ip";
+pub(crate) const LINKS: [&str; 3] = [
+    "/usr/lib/ocf/resource.d/baton/mysql",
+    FLOATING_IP,
+    "/usr/sbin/fence_baton",
+];
+pub(crate) const HANDOVER_FILE: &str = "/usr/lib/systemd/system/baton-handover.service";
+const HANDOVER_UNIT: &str = include_str!("../../packaging/baton-handover.service");
+
+/// Existing links and an existing unit are left alone.
+pub(crate) fn install() -> Result<()> {
+    if !is_installed()? {
+        let binary = std::fs::read(RUNNING).map_err(|error| Error::file("cannot read", RUNNING, error))?;
+        files::install(Path::new(INSTALLED), &binary, 0o755)?;
+    }
+    for link in LINKS.map(Path::new) {
+        if !link.exists() {
+            files::create_parent(link)?;
+            files::remove(link)?;
+            symlink(INSTALLED, link).map_err(|error| Error::file("cannot create", link, error))?;
+        }
+    }
+    if !Path::new(HANDOVER_FILE).exists() {
+        files::install(Path::new(HANDOVER_FILE), HANDOVER_UNIT.as_bytes(), 0o644)?;
+        systemd::reload()?;
+    }
+    Ok(())
+}
+
+/// Whether the running binary is the installed one.
+pub(crate) fn is_installed() -> Result<bool> {
+    Ok(Path::new(INSTALLED).exists() && digest(INSTALLED)? == own_digest()?)
+}
+
+pub(crate) fn own_digest() -> Result<String> {
+    digest(RUNNING)
+}
+
+pub(crate) fn open(path: &str) -> Result<File> {
+    File::open(path).map_err(|error| Error::file("cannot read", path, error))
+}
+
+fn digest(path: &str) -> Result<String> {
+    let mut hash = Sha256::new();
+    std::io::copy(&mut open(path)?, &mut hash).map_err(|error| Error::file("cannot read", path, error))?;
+    Ok(format!("{:x}", hash.finalize()))
+}

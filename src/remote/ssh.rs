@@ -1,0 +1,162 @@
+//! Reaches a node by SSH: as root, or as the user who ran `sudo baton`, with sudo on the other side.
+
+use std::time::Duration;
+
+use super::request::{Reply, Request, Streams};
+use crate::error::{Error, Result};
+use crate::ocf::env::Env;
+use crate::platform::install::{self, INSTALLED};
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
+use crate::sys::passwd::{self, Account};
+
+/// No prompt for a password or a host key. A host that stops responding is given up after half a minute.
+const OPTIONS: [&str; 4] = [
+    "-oBatchMode=yes",
+    "-oConnectTimeout=5",
+    "-oServerAliveInterval=5",
+    "-oServerAliveCountMax=6",
+];
+/// An SSH agent may hold the key, and the other side needs the terminal type.
+const VARIABLES: [&str; 2] = ["SSH_AUTH_SOCK", "TERM"];
+/// The exit code of ssh for its own errors.
+const NO_CONNECTION: i32 = 255;
+const UPLOADED: &str = "/var/lib/baton/setup/baton";
+/// Mode 0755, because the binary also runs as the database user to move that user's files.
+const UPLOAD: &str = "umask 077 && mkdir -p /var/lib/baton/setup && cd /var/lib/baton/setup && cat >new.$$ && \
+                      chmod 755 new.$$ && mv new.$$ baton";
+const LOGIN_LIMIT: Duration = Duration::from_secs(20);
+const UPLOAD_LIMIT: Duration = Duration::from_secs(300);
+
+pub(super) struct Login {
+    host: String,
+    /// The local user who runs ssh; none for root.
+    sudo_user: Option<Account>,
+    binary: &'static str,
+}
+
+impl Login {
+    pub(super) fn find(host: &str) -> Result<Login> {
+        let login = |sudo_user| Login {
+            host: host.to_owned(),
+            sudo_user,
+            binary: "baton",
+        };
+        let Err(as_root) = login(None).output(&["true"]) else {
+            return Ok(login(None));
+        };
+        let mut message = format!("non-interactive SSH to {host} failed as root: {as_root}");
+        if let Some(name) = Env::from_process().get("SUDO_USER")
+            && let Some(user) = passwd::account(name)?
+            && user.uid != 0
+        {
+            let with_sudo = login(Some(user));
+            match with_sudo.output(&["true"]) {
+                Ok(_) => return Ok(with_sudo),
+                Err(error) => message += &format!("; and as {name} with sudo: {error}"),
+            }
+        }
+        Err(Error::State(message))
+    }
+
+    pub(super) fn use_own_binary(&mut self) -> Result<()> {
+        let sums = self.output(&[
+            "sh",
+            "-c",
+            &format!("sha256sum {INSTALLED} {UPLOADED} 2>/dev/null; true"),
+        ])?;
+        let digest = install::own_digest()?;
+        let is_at = |path: &str| sums.lines().any(|line| line == format!("{digest}  {path}"));
+        self.binary = if is_at(INSTALLED) { INSTALLED } else { UPLOADED };
+        if !is_at(self.binary) {
+            let upload = self.command(&[], &["sh", "-c", UPLOAD])?;
+            upload.feed(&mut install::open(install::RUNNING)?, Deadline::after(UPLOAD_LIMIT))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn send(&self, request: &Request) -> Result<Reply> {
+        let mut words = vec![self.binary];
+        words.extend(request.arguments.iter().map(String::as_str));
+        let terminal: &[&str] = match request.streams {
+            Streams::Terminal => &["-t"],
+            Streams::Captured { .. } => &[],
+        };
+        let reply = request.run(&self.command(terminal, &words)?)?;
+        if reply.code == NO_CONNECTION {
+            let message = format!("the SSH connection to {} was lost. {}", self.host, reply.stderr);
+            return Err(Error::State(
+                message.trim_end_matches([' ', '.', '\r', '\n']).to_owned(),
+            ));
+        }
+        Ok(reply)
+    }
+
+    fn output(&self, words: &[&str]) -> Result<String> {
+        let output = self.command(&[], words)?.run(Deadline::after(LOGIN_LIMIT))?;
+        if output.status.success() {
+            return Ok(output.stdout);
+        }
+        let message = output.stdout + &output.stderr;
+        Err(Error::State(message.trim().trim_end_matches('.').to_owned()))
+    }
+
+    fn command(&self, options: &[&str], words: &[&str]) -> Result<Command> {
+        let mut ssh = Command::new("ssh").args(OPTIONS).args(options.iter().copied());
+        let mut line = shell_line(words)?;
+        if let Some(user) = &self.sudo_user {
+            ssh = ssh.under(user);
+            line.insert_str(0, "sudo -n -- ");
+        }
+        let env = Env::from_process();
+        for name in VARIABLES {
+            if let Some(value) = env.get(name) {
+                ssh = ssh.variable(name, value);
+            }
+        }
+        Ok(ssh.args(["--", &self.host, &line]))
+    }
+}
+
+fn shell_line(words: &[&str]) -> Result<String> {
+    shlex::try_join(words.iter().copied()).map_err(|error| Error::State(format!("cannot quote a command: {error}")))
+}
+
+/// The command that fixes a failed SSH login to `host`.
+pub(crate) fn hint(host: &str, error: &str) -> String {
+    if error.contains("Could not resolve hostname") {
+        return format!("echo 'ADDRESS {host}' >>/etc/hosts     # with its IP address");
+    }
+    if error.contains("timed out") || error.contains("No route to host") {
+        return format!("ping {host}     # it is down, has another address, or is behind a firewall");
+    }
+    if error.contains("Connection refused") {
+        return format!("apt-get install openssh-server     # on {host}");
+    }
+    if error.contains("Host key verification failed") {
+        return format!("ssh {host} true     # as the user named above, to accept its host key");
+    }
+    // Debian's sshd refuses root's password by default, so ssh-copy-id would fail.
+    for kind in ["ed25519", "ecdsa", "rsa"] {
+        if let Ok(key) = std::fs::read_to_string(format!("/root/.ssh/id_{kind}.pub")) {
+            let key = shlex::try_quote(key.trim()).unwrap_or_default();
+            return format!("mkdir -p /root/.ssh && echo {key} >>/root/.ssh/authorized_keys     # on {host}, as root");
+        }
+    }
+    "ssh-keygen -t ed25519 -N '' -f /root/.ssh/id_ed25519     # then rerun this command".to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shell_passes_every_argument_on_unchanged() {
+        let arguments = ["--from", "n1; echo more", "$(echo a) `echo b`", "it's", "*", "", "a\nb"];
+        let line = format!("printf '%s|' {}", shell_line(&arguments).unwrap());
+        let received = Command::new("sh")
+            .args(["-c", &line])
+            .output(Deadline::after(LOGIN_LIMIT));
+        assert_eq!(received.unwrap(), arguments.join("|") + "|");
+    }
+}

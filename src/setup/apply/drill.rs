@@ -1,0 +1,81 @@
+//! The last step of `baton setup`: tests fencing and a switchover for real.
+
+use std::time::{Duration, Instant};
+
+use super::pacemaker;
+use crate::context::ClusterContext;
+use crate::error::{Error, Result, seconds};
+use crate::health::Health;
+use crate::operations::{standby, switchover};
+use crate::output;
+use crate::remote::join;
+use crate::setup::plan::step::Drill;
+use crate::sys::deadline::Deadline;
+use crate::sys::signals::SignalGuard;
+
+const FENCE_LIMIT: Duration = Duration::from_secs(300);
+/// Some servers test their memory first.
+const BOOT_LIMIT: Duration = Duration::from_secs(900);
+
+pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
+    // Before a node that has joined is fenced.
+    join::dismiss_all();
+    if !assume_yes && !output::agrees("Run the drill now?")? {
+        return Ok(Health::Fine);
+    }
+    let mut context = pacemaker::context()?;
+    let all_online = context.configuration.nodes().iter().all(|node| context.is_ready(node));
+    if !all_online || context.primary().as_ref() != Some(&drill.primary) {
+        output::say("Skipping the drill: a node is offline, or the primary has moved.");
+        return Ok(Health::Fine);
+    }
+    if drill.fences {
+        fence(&mut context, &drill.replica)?;
+    }
+    // Applications may not use the virtual IP yet, so the primary must move back.
+    let _guard = SignalGuard::new()?;
+    let mut switch_to = |node: &str| {
+        context.refresh()?;
+        switchover::run(&mut context, Some(node), false, true)
+    };
+    let (away, back) = (switch_to(&drill.replica), switch_to(&drill.primary));
+    require_success(away?.max(back?), &format!("baton switchover {}", drill.primary))
+}
+
+fn fence(context: &mut ClusterContext, node: &str) -> Result<Health> {
+    // In standby, the node is not one that commits wait for.
+    output::say(&format!(
+        "Putting {node} in standby. If you interrupt this, run: baton unstandby {node}"
+    ));
+    standby::pause_now(context, node)?;
+    let began = Instant::now();
+    let reboot = context.tools.command("stonith_admin", &["--reboot", node]);
+    if let Err(error) = reboot.output(Deadline::after(FENCE_LIMIT)) {
+        standby::resume(context, node)?;
+        return Err(Error::State(format!(
+            "fencing {node} failed, so a lost node would block failover. Correct --fence, and rerun without --yes: {error}"
+        )));
+    }
+    output::say(&format!(
+        "{node} was fenced in {}, and is booting.",
+        seconds(began.elapsed())
+    ));
+    let waiting_for = format!("{node} to boot (power it on, then run: baton unstandby {node})");
+    Deadline::after(BOOT_LIMIT).poll(&waiting_for, Duration::from_secs(1), || {
+        let status = context.refresh().and_then(|()| context.status());
+        Ok(status
+            .is_ok_and(|status| status.node(node).is_some_and(|node| node.is_ready()))
+            .then_some(()))
+    })?;
+    output::say(&format!("{node} is back after {}.", seconds(began.elapsed())));
+    require_success(standby::resume(context, node)?, &format!("baton unstandby {node}"))
+}
+
+fn require_success(health: Health, recovery: &str) -> Result<Health> {
+    if health == Health::Fine {
+        return Ok(health);
+    }
+    Err(Error::State(format!(
+        "the drill failed: `baton status` shows why, and `{recovery}` restores the previous state"
+    )))
+}

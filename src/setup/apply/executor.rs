@@ -1,0 +1,184 @@
+//! Shows a plan, runs its steps in order, and rolls all nodes back if one fails before the commit.
+
+use std::time::{Duration, Instant};
+
+use super::{drill, pacemaker};
+use crate::error::{Error, Result, seconds};
+use crate::health::Health;
+use crate::operations::standby;
+use crate::output::{self, Colour};
+use crate::remote::Node;
+use crate::setup::fence::{self, FenceDevice};
+use crate::setup::plan::change::Change;
+use crate::setup::plan::step::{Action, Phase, Plan, Step};
+use crate::setup::session::{self, Failure, Session};
+use crate::setup::task::Task;
+use crate::sys::deadline::Deadline;
+use crate::sys::parallel::at_once;
+use crate::sys::signals::SignalGuard;
+
+const REPLICATION_LIMIT: Duration = Duration::from_secs(60);
+
+pub(crate) struct Executor<'a> {
+    pub(crate) session: &'a Session,
+    pub(crate) plan: &'a Plan,
+    /// Their credentials are hidden in error messages.
+    pub(crate) devices: &'a [FenceDevice],
+    /// `--yes`
+    pub(crate) assume_yes: bool,
+}
+
+impl Executor<'_> {
+    pub(crate) fn print_plan(&self, notes: &[String]) {
+        output::say("\nPlan:");
+        for (step, number) in self.plan.steps.iter().zip(1..) {
+            output::say_wrapped(&format!("{number:3}. "), &format!("{}.", step.title));
+            step.details()
+                .iter()
+                .for_each(|line| output::say_wrapped("       ", line));
+        }
+        output::say("\nNotes:");
+        notes.iter().for_each(|note| output::say_wrapped("  - ", note));
+        output::say("");
+    }
+
+    pub(crate) fn print_commands(&self) {
+        for (step, number) in self.plan.steps.iter().zip(1..) {
+            output::say(&format!(
+                "## {number}. {}\n{}\n",
+                heading(step),
+                step.commands().join("\n")
+            ));
+        }
+        output::say("This was a dry run. Nothing was changed.");
+    }
+
+    pub(crate) fn run(&self) -> Result<Health> {
+        let (mut guard, mut is_committed) = (None, false);
+        for (step, number) in self.plan.steps.iter().zip(1..) {
+            if step.phase >= Phase::Completion && !is_committed {
+                self.commit()?;
+                is_committed = true;
+            }
+            match step.phase {
+                Phase::Downtime | Phase::Cutover | Phase::Removal if guard.is_none() => {
+                    guard = Some(SignalGuard::new()?)
+                }
+                Phase::Completion => guard = None,
+                _ => {}
+            }
+            output::say(&format!("[{number}/{}] {}", self.plan.steps.len(), heading(step)));
+            let began = Instant::now();
+            match self.run_step(step) {
+                Ok(Health::Fine) => {}
+                Ok(refused) => return Ok(refused),
+                Err(failure) => return Ok(self.fail(step, failure)),
+            }
+            if step.phase == Phase::Cutover {
+                output::say(&format!(
+                    "Writes were interrupted for less than {}.",
+                    seconds(began.elapsed())
+                ));
+            }
+        }
+        Ok(Health::Fine)
+    }
+
+    /// Discards the rollback journals of all nodes.
+    pub(crate) fn commit(&self) -> Result<()> {
+        let results = at_once(&self.session.nodes, |node| session::query(node, &Task::Commit));
+        results.into_iter().collect()
+    }
+
+    fn run_step(&self, step: &Step) -> std::result::Result<Health, Failure> {
+        let result = match &step.action {
+            Action::Changes(nodes) => return self.apply(nodes, step.phase).map(|()| Health::Fine),
+            Action::Evacuate(node) => pacemaker::context().and_then(|mut context| standby::stop(&mut context, node)),
+            Action::Rebuild {
+                node,
+                from,
+                discard_old,
+            } => self.rebuild(node, from, *discard_old),
+            Action::AwaitReplicas(nodes) => await_replicas(nodes),
+            Action::Drill(drill) => drill::run(drill, self.assume_yes),
+        };
+        result.map_err(|error| Failure::Reported(error.to_string()))
+    }
+
+    fn apply(&self, nodes: &[(String, Vec<Change>)], phase: Phase) -> std::result::Result<(), Failure> {
+        let mut results = at_once(nodes, |(name, changes)| {
+            let node = self
+                .session
+                .node(name)
+                .map_err(|error| Failure::Reported(error.to_string()))?;
+            session::change(node, &Task::Apply(changes.clone(), phase))
+        });
+        // If any node may still be working, nothing must be rolled back.
+        results.sort_by_key(|result| !matches!(result, Err(Failure::Unknown(_))));
+        results.into_iter().collect()
+    }
+
+    fn rebuild(&self, node: &str, from: &str, discard_old: bool) -> Result<Health> {
+        let mut arguments = vec!["rebuild", node, "--from", from, "--yes", "--for-setup"];
+        arguments.extend(discard_old.then_some("--discard-old"));
+        if self.session.node(node)?.run(&arguments)? >= Health::Critical || pacemaker::is_in_standby(node)? {
+            return Err(Error::State(format!("the copy to {node} did not complete")));
+        }
+        Ok(Health::Fine)
+    }
+
+    fn fail(&self, step: &Step, failure: Failure) -> Health {
+        let (Failure::Reported(message) | Failure::Unknown(message)) = &failure;
+        output::say_painted(Colour::Red, &fence::redact(message, self.devices));
+        let advice = if step.phase >= Phase::Completion || matches!(failure, Failure::Unknown(_)) {
+            "Fix this error and rerun the command: it resumes from here."
+        } else if self.roll_back() {
+            "All nodes were rolled back, and the database runs as it did before. Installed packages were kept. Fix the error \
+             above and rerun the command."
+        } else {
+            "The rollback is incomplete. Check that the database is running, then fix these errors and rerun the command."
+        };
+        output::say_wrapped("", advice);
+        Health::Critical
+    }
+
+    /// Whether it succeeded. If the first nodes fail, the others keep running the cluster that those still depend on.
+    fn roll_back(&self) -> bool {
+        output::say("Rolling back.");
+        let is_first = |node: &&Node| self.plan.roll_back_first.contains(&node.name);
+        let (first, rest): (Vec<&Node>, Vec<&Node>) = self.session.nodes.iter().partition(is_first);
+        [first, rest].iter().all(|nodes| {
+            let results = at_once(nodes, |node| session::change(node, &Task::RollBack));
+            let errors: Vec<Error> = results
+                .into_iter()
+                .filter_map(|result| result.err().map(Error::from))
+                .collect();
+            errors
+                .iter()
+                .for_each(|error| output::say_painted(Colour::Red, &error.to_string()));
+            errors.is_empty()
+        })
+    }
+}
+
+/// The first sentence of a step's title.
+fn heading(step: &Step) -> &str {
+    step.title.split(". ").next().unwrap_or_default()
+}
+
+/// A timeout is no failure: the status that follows names the cause.
+fn await_replicas(nodes: &[String]) -> Result<Health> {
+    let context = pacemaker::context()?;
+    let waiting_for = "the new replicas to acknowledge commits";
+    let result = Deadline::after(REPLICATION_LIMIT).poll(waiting_for, Duration::from_millis(500), || {
+        let overview = context.overview()?;
+        // The primary notices a new replica with its next monitor.
+        let primary = context.primary().and_then(|primary| overview.member(&primary));
+        let is_settled = primary.is_some_and(|member| member.condition.is_none());
+        Ok((is_settled && nodes.iter().all(|node| overview.takes_part(node))).then_some(()))
+    });
+    if let Err(error) = result {
+        output::say(&error.to_string());
+    }
+    Ok(Health::Fine)
+}

@@ -1,0 +1,134 @@
+//! Carries out one change on this node.
+
+use std::os::unix::fs::lchown;
+use std::path::Path;
+use std::time::Duration;
+
+use super::pacemaker;
+use crate::cluster::corosync;
+use crate::error::{Error, Result};
+use crate::mysql::admin::provision;
+use crate::mysql::admin::tuning::Tuning;
+use crate::operations::standby;
+use crate::platform::systemd::{self, Verb};
+use crate::platform::{apt, firewall, install, interfaces, sbd};
+use crate::setup::facts::node::{corosync_conf, has_complete_data};
+use crate::setup::plan::change::{CIB_DIRECTORY, Change, File};
+use crate::setup::plan::resources;
+use crate::setup::spec::default_resource;
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
+use crate::sys::{clock, files, process};
+
+const COMMAND_LIMIT: Duration = Duration::from_secs(600);
+/// MariaDB and MySQL both read this group.
+const READ_ONLY: &str = "\n# Written by `baton remove --all`: this server is a replica.\n[mysqld]\nread_only = 1\n";
+
+pub(super) fn apply(change: &Change) -> Result<()> {
+    let (resource, node) = (&default_resource(), &clock::host_name());
+    match change {
+        Change::InstallBaton => install::install(),
+        Change::InstallPackages(packages) => apt::install(packages),
+        Change::WriteFile(file) => write(file),
+        Change::RemoveFile(path) => files::remove(path).and_then(|()| reload(path)),
+        Change::Units(verb, units) => verb.apply(units),
+        Change::Sync => run(&Command::new("sync")),
+        Change::RemoveStaticVip(vip, path) => interfaces::release(*vip, path),
+        Change::AddVip(vip) => {
+            let start = Command::new(install::FLOATING_IP).args(["start"]);
+            let start = start.variable("OCF_RESKEY_ip", &vip.addr().to_string());
+            run(&start.variable("OCF_RESKEY_cidr_netmask", &vip.prefix_len().to_string()))
+        }
+        Change::CreateCertificate => provision::make_certificate(resource, node),
+        Change::Tune => Tuning::look(resource, node)?.write(),
+        Change::CreateAccounts => provision::make_accounts(&pacemaker::context()?.resource, node),
+        Change::MoveDataAside => provision::keep_data(resource, node),
+        Change::AwaitData => provision::await_data(resource, node),
+        Change::CancelAwaitData => provision::cancel_await_data(resource, node),
+        Change::RequireCompleteData if has_complete_data()? => Ok(()),
+        Change::RequireCompleteData => Err(Error::State(format!("its data is incomplete: baton rebuild {node}"))),
+        Change::MakeReadOnly(path) => make_read_only(path),
+        Change::ResetCluster if corosync_conf()?.is_own() => Ok(()),
+        Change::ResetCluster => Verb::Stop.apply(&systemd::CLUSTER[..2]).and_then(|()| archive_cib()),
+        Change::LeaveCluster => leave_cluster(),
+        Change::AwaitMembers(nodes) => pacemaker::await_members(nodes),
+        Change::Validate(configuration) => pacemaker::validate(configuration),
+        Change::Configure(configuration) => pacemaker::load(configuration),
+        Change::Ban(node) => pacemaker::load(&[resources::ban(node)]),
+        Change::Unban(node) => pacemaker::unban(node),
+        Change::Standby(node) => pacemaker::standby(node, &["--update", "on"]),
+        Change::Unstandby(node) => pacemaker::standby(node, &["--delete"]),
+        Change::StopDatabase(node) => standby::pause_now(&mut pacemaker::context()?, node),
+        Change::Resize(nodes) => pacemaker::resize(nodes),
+        Change::ForgetNode(node) => pacemaker::forget_node(node),
+        Change::RemoveManualFencing => pacemaker::remove_manual_fencing(),
+        Change::StartDatabase { configuration, .. } | Change::ReplaceClone(_, configuration) => {
+            pacemaker::load(configuration).and_then(|()| pacemaker::await_promotion())
+        }
+        Change::DeleteResources => pacemaker::delete_resources(),
+        Change::SaveClone(id) => pacemaker::save_clone(id),
+        Change::StopClone(id) => pacemaker::stop_clone(id),
+        Change::RestoreClone(id) => pacemaker::restore_clone(id),
+    }
+}
+
+fn run(command: &Command) -> Result<()> {
+    command.output(Deadline::after(COMMAND_LIMIT)).map(drop)
+}
+
+fn write(
+    File {
+        path,
+        content,
+        mode,
+        group,
+    }: &File,
+) -> Result<()> {
+    files::install(path, content, *mode)?;
+    lchown(path, None, Some(*group)).map_err(|error| Error::file("cannot set the group of", path, error))?;
+    reload(path)
+}
+
+/// Makes a running system pick up a file that was written or removed.
+fn reload(path: &Path) -> Result<()> {
+    if path.starts_with("/etc/systemd") {
+        systemd::reload()
+    } else if path == Path::new(firewall::RULES) {
+        firewall::reload()
+    } else if path == Path::new(corosync::FILE) && process::named("corosync").is_some() {
+        run(&Command::new("corosync-cfgtool").args(["-R"]))
+    } else {
+        Ok(())
+    }
+}
+
+fn make_read_only(path: &Path) -> Result<()> {
+    let mut content = files::read(path)?.unwrap_or_default();
+    if !content.ends_with(READ_ONLY.as_bytes()) {
+        content.extend(READ_ONLY.as_bytes());
+    }
+    files::install(path, &content, 0o644)
+}
+
+/// A cluster adopts the CIB with the highest epoch among its nodes, which may be a leftover of an earlier cluster.
+fn archive_cib() -> Result<()> {
+    if !std::fs::read_dir(CIB_DIRECTORY).is_ok_and(|mut files| files.next().is_some()) {
+        return Ok(());
+    }
+    let archive = format!("{CIB_DIRECTORY}-{}", clock::unix_millis() / 1000);
+    std::fs::rename(CIB_DIRECTORY, archive).map_err(|error| Error::file("cannot rename", CIB_DIRECTORY, error))
+}
+
+fn leave_cluster() -> Result<()> {
+    let mut units = systemd::CLUSTER;
+    units.reverse();
+    Verb::Disable.apply(&units)?;
+    Verb::Stop.apply(&units)?;
+    if systemd::is_enabled(sbd::UNIT) {
+        Verb::Disable.apply(&[sbd::UNIT])?;
+    }
+    archive_cib()?;
+    provision::forget_cluster(&default_resource())?;
+    files::remove(Path::new(corosync::KEY_FILE))?;
+    files::remove(Path::new(corosync::FILE))
+}

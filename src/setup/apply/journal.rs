@@ -1,0 +1,127 @@
+//! Applies changes on this node, and keeps the changes that undo them until a commit or a rollback.
+//!
+//! The journal is on disk, so a rollback also covers an earlier run that was interrupted.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use super::{host, pacemaker};
+use crate::error::{Error, Result};
+use crate::mysql::admin::{provision, tuning};
+use crate::setup::facts::node::corosync_conf;
+use crate::setup::plan::change::{Change, File};
+use crate::setup::plan::step::Phase;
+use crate::setup::spec::default_resource;
+use crate::sys::{clock, files};
+
+/// Readable only by root, since it holds the previous content of secret files.
+const JOURNAL: &str = "/var/lib/baton/setup/rollback.json";
+
+pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
+    match phase {
+        Phase::Permanent | Phase::Completion | Phase::Removal => changes.iter().try_for_each(host::apply),
+        Phase::Preparation | Phase::Downtime => apply_reversibly(changes),
+        Phase::Cutover => match apply_reversibly(changes) {
+            Ok(()) => commit(),
+            Err(error) => {
+                // Whatever fails here stays in the journal. The executor retries it, and reports the result.
+                let _ = roll_back();
+                Err(error)
+            }
+        },
+    }
+}
+
+fn apply_reversibly(changes: &[Change]) -> Result<()> {
+    let mut journal = read()?;
+    for change in changes {
+        let undo = undo(change)?;
+        if !undo.is_empty() {
+            journal.splice(0..0, undo);
+            write(&journal)?;
+        }
+        host::apply(change)?;
+    }
+    Ok(())
+}
+
+pub(crate) fn commit() -> Result<()> {
+    files::remove(Path::new(JOURNAL))
+}
+
+/// Continues after a failure, so that the database service is started again if at all possible.
+pub(crate) fn roll_back() -> Result<()> {
+    let (mut remaining, mut errors) = (Vec::new(), Vec::new());
+    for change in read()? {
+        // If Pacemaker still has the database resource, stopping Pacemaker would stop the server again.
+        let stops_pacemaker = match &change {
+            Change::Units(_, units) => units.iter().any(|unit| unit.starts_with("pacemaker")),
+            other => *other == Change::LeaveCluster,
+        };
+        if stops_pacemaker && remaining.contains(&Change::DeleteResources) {
+            remaining.push(change);
+        } else if let Err(error) = host::apply(&change) {
+            errors.push(error.to_string());
+            remaining.push(change);
+        }
+    }
+    if remaining.is_empty() {
+        return commit();
+    }
+    write(&remaining)?;
+    Err(Error::State(errors.join("; ")))
+}
+
+/// The changes that restore the present state after `change`, in order.
+fn undo(change: &Change) -> Result<Vec<Change>> {
+    Ok(match change {
+        Change::WriteFile(File { path, .. }) | Change::RemoveFile(path) => vec![restore(path)?],
+        Change::CreateCertificate => vec![restore(Path::new(provision::CERTIFICATE))?],
+        Change::Tune => vec![restore(Path::new(tuning::FILE))?],
+        Change::Units(verb, units) => {
+            let changed = units.iter().rev().filter(|unit| verb.would_change(unit));
+            changed.map(|unit| Change::units(verb.opposite(), &[unit])).collect()
+        }
+        Change::AwaitData if provision::has_complete_data(&default_resource(), &clock::host_name())? => {
+            vec![Change::CancelAwaitData]
+        }
+        Change::ResetCluster if !corosync_conf()?.is_own() => vec![Change::LeaveCluster],
+        Change::Ban(node) if !pacemaker::knows_node(node)? => vec![Change::ForgetNode(node.clone())],
+        Change::Standby(node) if !pacemaker::is_in_standby(node)? => vec![Change::Unstandby(node.clone())],
+        Change::StartDatabase { held_vip, .. } => [Change::DeleteResources]
+            .into_iter()
+            .chain(held_vip.map(Change::AddVip))
+            .collect(),
+        Change::StopClone(id) => vec![Change::RestoreClone(id.clone())],
+        Change::ReplaceClone(id, _) => vec![Change::StopClone(id.clone())],
+        // Packages stay installed. The other changes only check something, or come after the commit.
+        _ => Vec::new(),
+    })
+}
+
+fn restore(path: &Path) -> Result<Change> {
+    let (Some(content), Ok(metadata)) = (files::read(path)?, path.metadata()) else {
+        return Ok(Change::RemoveFile(path.to_owned()));
+    };
+    let (path, mode, group) = (path.to_owned(), metadata.mode() & 0o777, metadata.gid());
+    Ok(Change::WriteFile(File {
+        path,
+        content,
+        mode,
+        group,
+    }))
+}
+
+fn read() -> Result<Vec<Change>> {
+    let Some(json) = files::read(Path::new(JOURNAL))? else {
+        return Ok(Vec::new());
+    };
+    let unreadable = |_| Error::State(format!("{JOURNAL} is unreadable: delete it, and rerun this command"));
+    serde_json::from_slice(&json).map_err(unreadable)
+}
+
+fn write(journal: &[Change]) -> Result<()> {
+    let json = serde_json::to_vec(journal).map_err(|error| Error::file("cannot write", JOURNAL, error.into()))?;
+    files::private_directory(Path::new(JOURNAL).parent().unwrap_or(Path::new("/")))?;
+    files::replace(Path::new(JOURNAL), &json)
+}

@@ -1,0 +1,7 @@
+//! Carries out a plan. [`executor`] runs on the node where the command was entered, and the rest on the node that changes.
+
+mod drill;
+pub(super) mod executor;
+mod host;
+pub(super) mod journal;
+mod pacemaker;

@@ -1,0 +1,276 @@
+//! The changes that go through Pacemaker.
+
+use std::path::Path;
+use std::time::Duration;
+
+use crate::cluster::Tools;
+use crate::cluster::configuration::{Configuration, Resource};
+use crate::cluster::crm::{self, Object};
+use crate::cluster::status::Status;
+use crate::context::{ClusterContext, PATIENT};
+use crate::error::{Error, Result};
+use crate::mysql::admin::overview::Member;
+use crate::mysql::admin::provision;
+use crate::ocf::env::Env;
+use crate::setup::fence::FenceDevice;
+use crate::setup::plan::change::ADOPTED_RESOURCE;
+use crate::setup::plan::resources::FENCING_DELAY;
+use crate::setup::spec::ban_id;
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
+use crate::sys::files;
+
+/// A copy of the CIB, which may contain the password of a fence device. It is in memory, and only root can read it.
+const TRIAL_CIB: &str = "/run/baton/setup.xml";
+const TOOL_LIMIT: Duration = Duration::from_secs(120);
+/// A new cluster waits 20 s for an existing coordinator.
+const JOIN_LIMIT: Duration = Duration::from_secs(120);
+/// A clean start takes seconds. After this long, getting the old server back is the better outcome.
+const PROMOTION_LIMIT: Duration = Duration::from_secs(90);
+const SERVER_LIMIT: Duration = Duration::from_secs(300);
+const INTERVAL: Duration = Duration::from_millis(200);
+
+pub(super) fn context() -> Result<ClusterContext> {
+    ClusterContext::find(None, PATIENT)
+}
+
+/// The cluster around a clone of any agent.
+fn clone_context(id: &str) -> Result<ClusterContext> {
+    ClusterContext::around(PATIENT, |cib| {
+        let resource = cib.resources().into_iter().find(|resource| resource.top == id);
+        resource.ok_or_else(|| Error::State(format!("the CIB has no resource {id}")))
+    })
+}
+
+fn tools() -> Tools {
+    Tools::new(Env::from_process().sbin_dir(), Deadline::after(TOOL_LIMIT))
+}
+
+fn run(tool: &str, arguments: &[&str]) -> Result<String> {
+    tools().command(tool, arguments).output(Deadline::after(TOOL_LIMIT))
+}
+
+fn delete(xpath: &str) -> Result<()> {
+    run("cibadmin", &["--delete-all", "--force", "--xpath", xpath]).map(drop)
+}
+
+fn set_parameter(resource: &str, options: &[&str], name: &str, value: &str) -> Result<()> {
+    let arguments = [
+        "--resource",
+        resource,
+        "--set-parameter",
+        name,
+        "--parameter-value",
+        value,
+    ];
+    run("crm_resource", &[&arguments[..], options].concat()).map(drop)
+}
+
+pub(super) fn standby(node: &str, how: &[&str]) -> Result<()> {
+    run("crm_attribute", &[&["--node", node, "--name", "standby"], how].concat()).map(drop)
+}
+
+pub(super) fn unban(node: &str) -> Result<()> {
+    delete(&format!("//rsc_location[@id='{}']", ban_id(node)))
+}
+
+pub(super) fn knows_node(node: &str) -> Result<bool> {
+    Ok(Configuration::ask(&tools())?.nodes().iter().any(|known| known == node))
+}
+
+pub(super) fn is_in_standby(node: &str) -> Result<bool> {
+    Ok(Status::ask(&tools())?.node(node).is_some_and(|node| node.standby))
+}
+
+pub(super) fn await_members(nodes: &[String]) -> Result<()> {
+    let waiting_for = "all nodes to join the cluster (a firewall between them must allow UDP 5405)";
+    let status = Deadline::after(JOIN_LIMIT).poll(waiting_for, INTERVAL * 2, || {
+        let status = Status::ask(&tools()).unwrap_or_default();
+        let all_ready = nodes
+            .iter()
+            .all(|name| status.node(name).is_some_and(|node| node.is_ready()));
+        Ok((status.quorum && all_ready).then_some(status))
+    })?;
+    // Pacemaker would wait for nodes that an earlier run listed and this one does not.
+    for node in status.nodes.iter().filter(|node| !nodes.contains(&node.name)) {
+        run("crm_node", &["--force", "--remove", &node.name])?;
+    }
+    Ok(())
+}
+
+/// Adds these objects to the CIB, or replaces those with the same IDs.
+pub(super) fn load(configuration: &[Object]) -> Result<()> {
+    crmsh(Command::new("crm"), configuration)
+}
+
+/// Loads the objects into a copy of the CIB: crmsh rejects parameters that an agent does not know.
+pub(super) fn validate(configuration: &[Object]) -> Result<()> {
+    if configuration.is_empty() {
+        return Ok(());
+    }
+    files::replace(Path::new(TRIAL_CIB), run("cibadmin", &["--query"])?.as_bytes())?;
+    let result = crmsh(Command::new("crm").variable("CIB_file", TRIAL_CIB), configuration);
+    files::remove(Path::new(TRIAL_CIB))?;
+    result
+}
+
+fn crmsh(crm: Command, configuration: &[Object]) -> Result<()> {
+    let load = crm.args(["configure", "load", "update", "-"]);
+    let output = load.run_with(crm::script(configuration).as_bytes(), Deadline::after(TOOL_LIMIT))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    Err(Error::State(format!(
+        "crmsh rejected the configuration ({}): {}",
+        output.status,
+        output.stderr.trim()
+    )))
+}
+
+/// Waits until clients can write to this node through the virtual IP.
+pub(super) fn await_promotion() -> Result<()> {
+    let mut context = context()?;
+    let (node, mut condition) = (context.own_name.clone(), None);
+    let promoted = Deadline::after(PROMOTION_LIMIT).poll("the promotion", INTERVAL, || {
+        context.refresh()?;
+        if let Some(reason) = context.start_failure(&node) {
+            return Err(Error::State(format!(
+                "the server did not start under Pacemaker: {reason}"
+            )));
+        }
+        let overview = context.overview()?;
+        let own = overview.member(&node);
+        condition = own.and_then(|member| Some(member.condition.as_ref()?.reason.clone()));
+        let is_writable = own.is_some_and(Member::is_writable) && context.addresses_are_on(&node);
+        Ok((is_writable && context.primary().as_ref() == Some(&node)).then_some(()))
+    });
+    match (promoted, condition) {
+        (Err(error), Some(reason)) => Err(Error::State(format!("{error}: {reason}"))),
+        (result, _) => result,
+    }
+}
+
+pub(super) fn delete_resources() -> Result<()> {
+    let Ok(context) = context() else {
+        return Ok(());
+    };
+    // Only until the next reboot. If the rest fails, this keeps Pacemaker away from a server that was started without it.
+    let (node, until_reboot) = (&context.own_name, ["--lifetime", "reboot"]);
+    standby(node, &[until_reboot, ["--update", "on"]].concat())?;
+    let waiting_for = format!("the server to stop (to start it under Pacemaker again: baton unstandby {node})");
+    Deadline::after(SERVER_LIMIT).poll(&waiting_for, INTERVAL, || {
+        let server = provision::look(&context.resource, node)?;
+        Ok(server.is_none_or(|server| !server.running).then_some(()))
+    })?;
+    delete("/cib/configuration/constraints/*")?;
+    delete("/cib/configuration/resources/*")?;
+    standby(node, &[&until_reboot[..], &["--delete"]].concat())
+}
+
+pub(super) fn resize(nodes: &[String]) -> Result<()> {
+    let context = context()?;
+    let (Resource { top, meta, .. }, (option, delay)) = (&context.resource, FENCING_DELAY);
+    let instances = context
+        .nodes()
+        .iter()
+        .filter(|node| nodes.contains(node))
+        .count()
+        .to_string();
+    if meta.get("clone-max") != Some(&instances) {
+        set_parameter(top, &["--meta"], "clone-max", &instances)?;
+    }
+    if nodes.len() == 2 {
+        set_parameter(top, &["--meta"], "priority", "1")?;
+        // An administrator may have raised it for a slow fence device.
+        if context.configuration.option(option).is_none() {
+            run("crm_attribute", &["--name", option, "--update", delay])?;
+        }
+    } else {
+        run("crm_attribute", &["--name", option, "--delete"])?;
+    }
+    for id in fence_devices(FenceDevice::is_manual)? {
+        set_parameter(&id, &[], "pcmk_host_list", &nodes.join(" "))?;
+    }
+    Ok(())
+}
+
+pub(super) fn forget_node(node: &str) -> Result<()> {
+    if knows_node(node)? {
+        run("crm_node", &["--force", "--remove", node])?;
+    }
+    delete_fence_devices(|device| device.only_node() == Some(node))?;
+    delete(&format!("/cib/configuration/constraints/rsc_location[@node='{node}']"))
+}
+
+pub(super) fn remove_manual_fencing() -> Result<()> {
+    delete_fence_devices(FenceDevice::is_manual)
+}
+
+fn delete_fence_devices(matches: impl Fn(&FenceDevice) -> bool) -> Result<()> {
+    let mut ids = fence_devices(matches)?.into_iter();
+    ids.try_for_each(|id| delete(&format!("/cib/configuration//*[@id='{id}' or @rsc='{id}']")))
+}
+
+fn fence_devices(matches: impl Fn(&FenceDevice) -> bool) -> Result<Vec<String>> {
+    let mut ids = Vec::new();
+    for Resource {
+        id, agent, parameters, ..
+    } in Configuration::ask(&tools())?.resources()
+    {
+        let options = parameters.into_iter().collect();
+        if agent.starts_with("stonith:") && matches(&FenceDevice { agent, options }) {
+            ids.push(id);
+        }
+    }
+    Ok(ids)
+}
+
+pub(super) fn save_clone(id: &str) -> Result<()> {
+    let context = clone_context(id)?;
+    // This node would lack what the new primary has committed.
+    if context.primary().as_ref() != Some(&context.own_name) {
+        return Err(Error::State(
+            "the primary has moved to another node since the plan was made".to_owned(),
+        ));
+    }
+    let xml = run(
+        "cibadmin",
+        &[
+            "--query",
+            "--xpath",
+            &format!("/cib/configuration/resources/*[@id='{id}']"),
+        ],
+    )?;
+    files::install(Path::new(ADOPTED_RESOURCE), xml.as_bytes(), 0o600)
+}
+
+pub(super) fn stop_clone(id: &str) -> Result<()> {
+    let mut context = clone_context(id)?;
+    set_parameter(id, &["--meta"], "target-role", "Stopped")?;
+    Deadline::after(SERVER_LIMIT).poll("all servers to stop", INTERVAL, || {
+        // Pacemaker may be busy for a moment.
+        let is_known = context.refresh().is_ok() && context.status().is_ok();
+        let is_running = context
+            .nodes()
+            .iter()
+            .any(|node| context.runs_on(&context.resource.id, node));
+        Ok((is_known && !is_running).then_some(()))
+    })
+}
+
+/// This server may have taken writes meanwhile, so it is promoted while the replicas are still in standby.
+pub(super) fn restore_clone(id: &str) -> Result<()> {
+    run(
+        "cibadmin",
+        &["--replace", "--scope", "resources", "--xml-file", ADOPTED_RESOURCE],
+    )?;
+    run("crm_resource", &["--cleanup", "--resource", id])?;
+    let mut context = clone_context(id)?;
+    Deadline::after(SERVER_LIMIT).poll("the old agent to promote the server", INTERVAL, || {
+        // Without replicas, the old agent sets no promotion score.
+        if context.refresh().is_ok() && context.runs_on(&context.resource.id, &context.own_name) {
+            context.set_score(&context.own_name, "100")?;
+        }
+        Ok(context.primary().map(drop))
+    })
+}

@@ -1,0 +1,4 @@
+//! What is true on each node before a command starts. Gathering facts changes nothing.
+
+pub(super) mod node;
+pub(super) mod ports;

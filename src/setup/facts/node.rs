@@ -1,0 +1,165 @@
+//! The facts that a node reports about itself.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr, TcpStream};
+use std::path::Path;
+use std::time::Duration;
+
+use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::corosync::{self, CorosyncConf};
+use crate::context::{self, ClusterContext};
+use crate::error::Result;
+use crate::floating_ip;
+use crate::mysql::admin::provision::{self, Installed, ServerSettings};
+use crate::platform::firewall::{self, Clients};
+use crate::platform::network_config::{self, AT_BOOT, BY_KEEPALIVED, Place};
+use crate::platform::packages::Packages;
+use crate::platform::sbd::{self, Watchdog};
+use crate::platform::{apt, install, interfaces, systemd};
+use crate::setup::spec::{ban_id, default_resource};
+use crate::sys::deadline::Deadline;
+use crate::sys::{clock, files, process, resolve};
+
+const LOOKUP_LIMIT: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Query {
+    pub(crate) nodes: Vec<String>,
+    pub(crate) vip: IpAddr,
+    pub(crate) fence_agents: Vec<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NodeFacts {
+    /// The name under which the node was reached.
+    #[serde(skip)]
+    pub(crate) node: String,
+    pub(crate) host_name: String,
+    pub(crate) unix_millis: i64,
+    /// How far its clock is from that of the node that runs the command.
+    #[serde(skip)]
+    pub(crate) clock_offset_ms: u64,
+    pub(crate) server: Option<Installed>,
+    /// Why the installed server cannot be used.
+    pub(crate) server_error: Option<String>,
+    pub(crate) packages: Packages,
+    /// The binary that runs this command is the installed one.
+    pub(crate) has_same_baton: bool,
+    pub(crate) missing_fence_agents: Vec<String>,
+    /// How it resolves the node names.
+    pub(crate) peers: BTreeMap<String, IpAddr>,
+    /// Its addresses in the family of the virtual IP.
+    pub(crate) addresses: Vec<IpNet>,
+    /// The lines that configure the virtual IP at boot, and whether setup can remove each.
+    pub(crate) static_vip: Vec<(Place, bool)>,
+    /// keepalived manages the virtual IP, or would after a reboot.
+    pub(crate) keepalived: bool,
+    /// The clients in baton's firewall rules; none without such rules.
+    pub(crate) allowed_clients: Option<Vec<Clients>>,
+    pub(crate) connected_clients: Vec<IpAddr>,
+    pub(crate) watchdog: Watchdog,
+    pub(crate) foreign_cluster: Option<String>,
+    /// It is a member of a cluster that runs baton's agent.
+    pub(crate) in_cluster: bool,
+    /// That cluster keeps the database off this node.
+    pub(crate) is_banned: bool,
+}
+
+impl NodeFacts {
+    pub(crate) fn has_address(&self, ip: IpAddr) -> bool {
+        self.addresses.iter().any(|own| own.addr() == ip)
+    }
+
+    pub(crate) fn schemas(&self) -> &[String] {
+        self.server.as_ref().map_or(&[], |server| &server.schemas)
+    }
+
+    pub(crate) fn settings(&self) -> Option<&ServerSettings> {
+        self.server.as_ref()?.settings.as_ref()
+    }
+
+    pub(crate) fn server_is_running(&self) -> bool {
+        self.server.as_ref().is_some_and(|server| server.running)
+    }
+}
+
+pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
+    let host_name = clock::host_name();
+    let lookup = |name: &String| {
+        Some(
+            resolve::addresses(name, 0, Deadline::after(LOOKUP_LIMIT))
+                .ok()?
+                .first()?
+                .ip(),
+        )
+    };
+    let mut facts = NodeFacts {
+        packages: apt::query(),
+        has_same_baton: install::is_installed()?,
+        watchdog: sbd::watchdog(),
+        foreign_cluster: corosync_conf()?.foreign_cluster().map(str::to_owned),
+        ..NodeFacts::default()
+    };
+    match provision::look(&default_resource(), &host_name) {
+        Ok(server) => facts.server = server,
+        Err(error) => facts.server_error = Some(error.to_string()),
+    }
+    for agent in &query.fence_agents {
+        if agent != "fence_baton" && !Path::new("/usr/sbin").join(agent).exists() {
+            facts.missing_fence_agents.push(agent.clone());
+        }
+    }
+    for node in &query.nodes {
+        facts.peers.extend(lookup(node).map(|ip| (node.clone(), ip)));
+    }
+    for (ip, prefix) in floating_ip::present(query.vip)? {
+        facts.addresses.extend(IpNet::new(ip, prefix));
+    }
+    for place in network_config::find(query.vip, AT_BOOT) {
+        let is_removable = interfaces::edited(query.vip, &place.path).is_some();
+        facts.static_vip.push((place, is_removable));
+    }
+    facts.keepalived = network_config::find(query.vip, BY_KEEPALIVED).next().is_some()
+        && (systemd::is_enabled(systemd::KEEPALIVED) || process::named("keepalived").is_some());
+    let rules = files::read(Path::new(firewall::RULES))?;
+    facts.allowed_clients = rules.map(|rules| firewall::clients(&String::from_utf8_lossy(&rules)));
+    if let Some(settings) = facts.settings() {
+        facts.connected_clients = settings.sessions.keys().filter_map(lookup).collect();
+    }
+    // Removed packages leave a CIB behind, but no corosync.conf.
+    if Path::new(corosync::FILE).exists()
+        && let Some(cib) = context::with_databases(LOOKUP_LIMIT)
+    {
+        facts.in_cluster = true;
+        facts.is_banned = cib.constraints().iter().any(|ban| ban.text("id") == ban_id(&host_name));
+    }
+    facts.host_name = host_name;
+    facts.unix_millis = i64::try_from(clock::unix_millis()).unwrap_or_default();
+    Ok(facts)
+}
+
+/// This node's corosync.conf; empty if there is none.
+pub(crate) fn corosync_conf() -> Result<CorosyncConf> {
+    let bytes = files::read(Path::new(corosync::FILE))?.unwrap_or_default();
+    Ok(CorosyncConf::parse(&String::from_utf8_lossy(&bytes)))
+}
+
+/// Whether a server may be started on this node's data.
+pub(crate) fn has_complete_data() -> Result<bool> {
+    // After an interrupted removal, this node may no longer have a CIB.
+    let context = ClusterContext::find(None, context::PATIENT);
+    let resource = context.map_or_else(|_| default_resource(), |context| context.resource);
+    provision::has_complete_data(&resource, &clock::host_name())
+}
+
+/// Whether any host has this address. Nearly every host accepts or refuses a connection to the SSH port, and the kernel reports an
+/// unused address as unreachable within 3 s. A timeout therefore means a host behind a firewall.
+pub(crate) fn is_in_use(ip: IpAddr) -> bool {
+    match TcpStream::connect_timeout(&SocketAddr::new(ip, 22), Duration::from_secs(4)) {
+        Ok(_) => true,
+        Err(error) => matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::TimedOut),
+    }
+}

@@ -1,0 +1,139 @@
+//! Tests the cluster's ports before anything listens on them: for a moment, all nodes listen there and connect to each other.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::corosync::Member;
+use crate::health::problems::Problem;
+use crate::platform::firewall::DATABASE_PORT;
+use crate::setup::spec::ClusterSpec;
+use crate::sys::deadline::Deadline;
+use crate::sys::meeting;
+use crate::sys::parallel::at_once;
+
+/// The only UDP port.
+const COROSYNC: u16 = 5405;
+const INTERVAL: Duration = Duration::from_millis(100);
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct PortProbe {
+    own: IpAddr,
+    targets: Vec<SocketAddr>,
+    duration: Duration,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct PortReport {
+    /// The ports that were free, so that this node listened on them.
+    listened: Vec<u16>,
+    /// The senders of the datagrams that arrived.
+    heard: BTreeSet<IpAddr>,
+    attempts: Vec<(SocketAddr, Attempt)>,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Attempt {
+    Accepted,
+    /// By a firewall, or because nothing listens.
+    Refused,
+    Dropped,
+    /// A datagram: only the receiver knows whether it arrived.
+    Sent,
+}
+
+impl PortProbe {
+    pub(crate) fn new(spec: &ClusterSpec, from: &Member, members: &[Member], duration: Duration) -> PortProbe {
+        let mut targets = Vec::new();
+        for to in members.iter().filter(|to| *to != from) {
+            if !spec.mode.is_adoption() {
+                targets.push(SocketAddr::new(to.address, COROSYNC));
+            }
+            if !spec.is_witness(&from.name) && !spec.is_witness(&to.name) {
+                targets.extend([DATABASE_PORT, meeting::PORT].map(|port| SocketAddr::new(to.address, port)));
+            }
+        }
+        let own = from.address;
+        PortProbe { own, targets, duration }
+    }
+
+    /// Does not listen on the database port: a server may be about to start.
+    pub(crate) fn run(&self) -> PortReport {
+        let deadline = Deadline::after(self.duration);
+        let tcp = TcpListener::bind((self.own, meeting::PORT)).ok();
+        let udp = UdpSocket::bind((self.own, COROSYNC)).ok();
+        let udp = udp.filter(|udp| udp.set_read_timeout(Some(INTERVAL)).is_ok());
+        let mut heard = BTreeSet::new();
+        let attempts = std::thread::scope(|scope| {
+            scope.spawn(|| {
+                while !deadline.expired() {
+                    match &udp {
+                        Some(udp) => heard.extend(udp.recv_from(&mut [0]).map(|(_, from)| from.ip())),
+                        None => deadline.pause(INTERVAL),
+                    }
+                }
+            });
+            at_once(&self.targets, |target| (*target, self.attempt(*target, deadline)))
+        });
+        let listened = [tcp.map(|_| meeting::PORT), udp.map(|_| COROSYNC)]
+            .into_iter()
+            .flatten()
+            .collect();
+        PortReport {
+            listened,
+            heard,
+            attempts,
+        }
+    }
+
+    fn attempt(&self, target: SocketAddr, deadline: Deadline) -> Attempt {
+        let mut best = Attempt::Dropped;
+        while !deadline.expired() {
+            if target.port() == COROSYNC {
+                // A datagram that the local firewall refuses does not arrive either.
+                let _ = UdpSocket::bind((self.own, 0)).and_then(|udp| udp.send_to(&[0], target));
+                best = Attempt::Sent;
+            } else {
+                match TcpStream::connect_timeout(&target, INTERVAL * 5).map_err(|error| error.kind()) {
+                    Ok(_) => return Attempt::Accepted,
+                    Err(ErrorKind::ConnectionRefused) => best = Attempt::Refused,
+                    Err(_) => {}
+                }
+            }
+            deadline.pause(INTERVAL);
+        }
+        best
+    }
+}
+
+/// `reports` are in the order of `members`.
+pub(crate) fn blocked(members: &[Member], reports: &[PortReport]) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (from, sender) in members.iter().zip(reports) {
+        for (to, receiver) in members.iter().zip(reports) {
+            let mut ports = Vec::new();
+            for (target, attempt) in sender.attempts.iter().filter(|(target, _)| target.ip() == to.address) {
+                let port = target.port();
+                match attempt {
+                    Attempt::Accepted => {}
+                    Attempt::Sent if receiver.heard.contains(&from.address) => {}
+                    Attempt::Sent | Attempt::Refused if !receiver.listened.contains(&port) => {}
+                    _ if port == COROSYNC => ports.push(format!("UDP {port}")),
+                    _ => ports.push(format!("TCP {port}")),
+                }
+            }
+            if !ports.is_empty() {
+                let problem = format!("a firewall blocks {} from {}", ports.join(", "), from.name);
+                let fix = format!(
+                    "ufw allow from {}     # on {}, or the equivalent",
+                    from.address, to.name
+                );
+                problems.push(Problem::on(&to.name, problem, Some(fix)));
+            }
+        }
+    }
+    problems
+}

@@ -1,0 +1,178 @@
+//! Fence devices as an administrator enters them. Their options may be credentials, so no error repeats them.
+
+use std::path::Path;
+
+use crate::cluster::crm::{Pairs, pairs};
+use crate::error::{During, Error, Result};
+use crate::redact::scrub::Scrubber;
+use crate::sys::files;
+
+/// With this option, Pacemaker asks the device which nodes it can fence.
+const HOST_CHECK: &str = "pcmk_host_check";
+const HOST_LISTS: [&str; 2] = ["pcmk_host_list", "pcmk_host_map"];
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FenceDevice {
+    pub(crate) agent: String,
+    pub(crate) options: Pairs,
+}
+
+impl FenceDevice {
+    /// Parses `AGENT NAME=VALUE ...`. The options must name the nodes: otherwise Pacemaker would use one node's BMC for all.
+    pub(crate) fn parse(text: &str) -> Result<FenceDevice> {
+        let invalid = |why: &str| Err(Error::State(format!("invalid fence device: {why}")));
+        let is_name = |word: &str| {
+            !word.is_empty()
+                && word
+                    .bytes()
+                    .all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte))
+        };
+        let mut words = text.split_whitespace();
+        let Some(agent) = words
+            .next()
+            .filter(|agent| agent.starts_with("fence_") && is_name(agent))
+        else {
+            return invalid("it must start with a fence agent, such as fence_baton or fence_ipmilan");
+        };
+        let mut options = Vec::new();
+        for (word, number) in words.zip(1..) {
+            let Some((name, value)) = word.split_once('=').filter(|(name, _)| is_name(name)) else {
+                return invalid(&format!("option {number} of {agent} is not NAME=VALUE"));
+            };
+            if value.contains(['"', '\'', '\\', '$']) {
+                return invalid(&format!(
+                    "the value of {name} contains a quote, a backslash or $. For a password, use password_script=PROGRAM"
+                ));
+            }
+            options.push((name.to_owned(), value.to_owned()));
+        }
+        if !options
+            .iter()
+            .any(|(name, _)| name == HOST_CHECK || HOST_LISTS.contains(&name.as_str()))
+        {
+            return invalid("it does not say which nodes it fences. Add pcmk_host_list=NODE");
+        }
+        let agent = agent.to_owned();
+        Ok(FenceDevice { agent, options })
+    }
+
+    /// The device that waits for an administrator to confirm that a node is off.
+    pub(crate) fn manual(nodes: &[String]) -> FenceDevice {
+        FenceDevice {
+            agent: "fence_baton".to_owned(),
+            options: pairs(&[("backend", "manual"), ("pcmk_host_list", &nodes.join(" "))]),
+        }
+    }
+
+    pub(crate) fn is_manual(&self) -> bool {
+        self.options
+            .iter()
+            .any(|(name, value)| name == "backend" && value == "manual")
+    }
+
+    pub(crate) fn fences(&self, node: &str) -> bool {
+        let mut options = self.options.iter();
+        options.any(|(name, value)| name == HOST_CHECK || hosts(name, value).any(|host| host == node))
+    }
+
+    /// The node, if this device fences exactly one.
+    pub(crate) fn only_node(&self) -> Option<&str> {
+        let mut hosts = self.options.iter().flat_map(|(name, value)| hosts(name, value));
+        let first = hosts.next()?;
+        hosts.all(|host| host == first).then_some(first)
+    }
+}
+
+/// The nodes that an option lists, as `n1 n2` or `n1:PLUG;n2:PLUG`.
+fn hosts<'a>(option: &str, value: &'a str) -> impl Iterator<Item = &'a str> {
+    let list = if HOST_LISTS.contains(&option) { value } else { "" };
+    let entries = list.split([' ', ',', ';']);
+    entries.filter_map(|entry| entry.split(':').next().filter(|host| !host.is_empty()))
+}
+
+/// Reads one device per line, in the syntax of `--fence`.
+pub(crate) fn read_file(path: &Path) -> Result<Vec<FenceDevice>> {
+    let text = files::read_secret("--fence-file", path)?;
+    let mut devices = Vec::new();
+    for (line, number) in text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..) {
+        if !line.is_empty() && !line.starts_with('#') {
+            devices.push(FenceDevice::parse(line).during(format!("{}, line {number}", path.display()))?);
+        }
+    }
+    if devices.is_empty() {
+        let message = format!(
+            "{} has no fence device: add a line AGENT NAME=VALUE ...",
+            path.display()
+        );
+        return Err(Error::State(message));
+    }
+    Ok(devices)
+}
+
+/// Hides these devices' secrets in a message: crmsh quotes the input that it rejects.
+pub(crate) fn redact(message: &str, devices: &[FenceDevice]) -> String {
+    let options = devices.iter().flat_map(|device| &device.options);
+    Scrubber::of_fence_options(options.cloned()).hide_values(message)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn a_device_is_an_agent_with_options() {
+        for bad in [
+            "",
+            "reboot",
+            "fence_x;y",
+            "fence_x ip",
+            "fence_x =1",
+            "fence_x a=\"b\"",
+            "fence_x ip=bmc",
+        ] {
+            assert!(FenceDevice::parse(bad).is_err(), "{bad}");
+        }
+        let map = FenceDevice::parse("fence_baton pcmk_host_map=n1:a;n2:b").unwrap();
+        assert!(map.fences("n2") && !map.fences("b") && !map.fences("n3"));
+    }
+
+    #[test]
+    fn a_rejected_device_is_not_echoed() {
+        for text in [
+            "password=s3cret",
+            "fence_x password=s3cret",
+            "fence_x password=$s3cret pcmk_host_list=n1",
+            "fence_x password=two s3cret pcmk_host_list=n1",
+        ] {
+            let message = FenceDevice::parse(text).unwrap_err().to_string();
+            assert!(!message.contains("s3cret"), "{message}");
+        }
+    }
+
+    #[test]
+    fn errors_of_other_programs_lose_the_secrets() {
+        let device = FenceDevice::parse("fence_x pin=42 apikey=s3cret pcmk_host_list=n1").unwrap();
+        let error = "line 42: pin=42 pin=\"42\" near <s3cret> pcmk_host_list=n1";
+        assert_eq!(
+            redact(error, &[device]),
+            "line 42: pin=*** pin=*** near <***> pcmk_host_list=n1"
+        );
+    }
+
+    #[test]
+    fn a_fence_file_is_private_and_has_one_device_per_line() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let parse = |text: &str| {
+            std::fs::write(&file, text).unwrap();
+            read_file(file.path()).map_err(|error| error.to_string())
+        };
+        let valid = "# BMCs\nfence_x pcmk_host_list=n1\n\nfence_x pcmk_host_list=n2\n";
+        assert_eq!(parse(valid).unwrap().len(), 2);
+        assert!(parse("\nfence_x ip\n").unwrap_err().contains("line 2"));
+        assert!(parse("").unwrap_err().contains("no fence device"));
+        std::fs::set_permissions(&file, PermissionsExt::from_mode(0o644)).unwrap();
+        assert!(parse(valid).unwrap_err().contains("0600"));
+    }
+}

@@ -1,0 +1,80 @@
+//! Decides who may connect to the database port: the nodes, and whoever could before.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use crate::health::problems::Problem;
+use crate::platform::firewall::{Clients, Firewall};
+use crate::setup::facts::node::NodeFacts;
+use crate::setup::spec::ClusterSpec;
+
+/// None: the port stays open to everyone. Current connections are no guide, since some clients connect only at night.
+pub(super) fn firewall(spec: &ClusterSpec, nodes: &[NodeFacts], primary: &NodeFacts) -> Option<Firewall> {
+    let allows_all = spec.clients.iter().filter(|network| network.prefix_len() == 0).count() > 1;
+    let mut clients = match (&spec.clients[..], &primary.allowed_clients) {
+        ([], Some(earlier)) => earlier.clone(),
+        ([], None) => current_clients(primary)?,
+        (_, None) if allows_all => return None,
+        (listed, _) => listed.iter().copied().map(Clients::From).collect(),
+    };
+    // Clients of an address in the same subnet will move to the virtual IP, and may come through a router.
+    let vip = Clients::To(spec.vip.addr());
+    if clients
+        .iter()
+        .any(|clients| matches!(clients, Clients::To(ip) if spec.vip.contains(ip)))
+        && !clients.contains(&vip)
+    {
+        clients.push(vip);
+    }
+    let nodes = node_addresses(nodes, spec.vip.addr());
+    Some(Firewall { nodes, clients })
+}
+
+pub(crate) fn node_addresses(nodes: &[NodeFacts], vip: IpAddr) -> BTreeSet<IpAddr> {
+    let mut addresses = BTreeSet::from([vip]);
+    for node in nodes {
+        addresses.extend(node.addresses.iter().map(|own| own.addr()));
+        addresses.extend(node.peers.values());
+    }
+    addresses.retain(|ip| !ip.is_loopback());
+    addresses
+}
+
+/// Who can connect given the server's `bind_address`; none if everyone can.
+fn current_clients(primary: &NodeFacts) -> Option<Vec<Clients>> {
+    let bound = primary.settings()?.bound.as_ref()?;
+    let subnets = primary.addresses.iter().filter(|own| bound.contains(&own.addr()));
+    let subnets = subnets.map(|own| Clients::From(own.trunc()));
+    Some(subnets.chain(bound.iter().copied().map(Clients::To)).collect())
+}
+
+pub(super) fn check_clients(firewall: &Firewall, node: &NodeFacts) -> Option<Problem> {
+    let is_allowed = |ip: &IpAddr| {
+        let matches = |clients: &Clients| match clients {
+            Clients::From(network) => network.contains(ip),
+            Clients::To(address) => node.has_address(*address),
+        };
+        ip.is_loopback() || firewall.nodes.contains(ip) || firewall.clients.iter().any(matches)
+    };
+    let ip = node.connected_clients.iter().find(|ip| !is_allowed(ip))?;
+    let problem = format!("{ip} is connected to its database, and the firewall would lock it out");
+    Some(Problem::on(
+        &node.node,
+        problem,
+        Some(format!("baton setup ... --client {ip}")),
+    ))
+}
+
+pub(crate) fn describe(firewall: Option<&Firewall>) -> String {
+    let Some(firewall) = firewall else {
+        return "Port 3306 is open to every network on all database nodes. Use --client to restrict it.".to_owned();
+    };
+    let mut allowed = "the nodes".to_owned();
+    for clients in &firewall.clients {
+        allowed += &match clients {
+            Clients::From(network) => format!(", {network}"),
+            Clients::To(ip) => format!(", clients that connect to {ip}"),
+        };
+    }
+    format!("Port 3306 is open only to {allowed}. Use --client to allow others.")
+}

@@ -1,0 +1,190 @@
+//! The changes that a plan can make on a node, and how each is shown. `apply` carries out these same values.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
+
+use super::resources;
+use crate::cluster::crm::{self, Object};
+use crate::mysql::admin::{provision, tuning};
+use crate::platform::systemd::{self, Verb};
+use crate::platform::{apt, install};
+use crate::redact::{REDACTED, is_public};
+use crate::setup::spec::{REPLICATION_USER, ban_id};
+
+pub(crate) const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
+/// The adopted clone's definition. Like the CIB, it may contain a password.
+pub(crate) const ADOPTED_RESOURCE: &str = "/var/lib/baton/before-adoption.xml";
+
+/// Every change can be repeated. Not `Debug`: some contain secrets.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Change {
+    InstallBaton,
+    InstallPackages(Vec<String>),
+    WriteFile(File),
+    RemoveFile(PathBuf),
+    Units(Verb, Vec<String>),
+    /// Flushes all file systems, because the drill cuts the power.
+    Sync,
+    RemoveStaticVip(IpAddr, PathBuf),
+    /// Brings up a virtual IP without Pacemaker.
+    AddVip(IpNet),
+
+    CreateCertificate,
+    /// Writes the replication defaults that no option file sets.
+    Tune,
+    CreateAccounts,
+    MoveDataAside,
+    /// Marks the data directory so that no server starts on it before the copy has arrived.
+    AwaitData,
+    CancelAwaitData,
+    RequireCompleteData,
+    /// Adds `read_only` to this option file.
+    MakeReadOnly(PathBuf),
+
+    /// Stops and archives any cluster other than baton's, such as the single-node default of Debian's packages.
+    ResetCluster,
+    LeaveCluster,
+    /// Waits until exactly these nodes are members.
+    AwaitMembers(Vec<String>),
+    Validate(Vec<Object>),
+    Configure(Vec<Object>),
+    /// Keeps the database off a node that is about to join.
+    Ban(String),
+    Unban(String),
+    Standby(String),
+    Unstandby(String),
+    /// Puts a node in standby, and waits until its server has stopped.
+    StopDatabase(String),
+    /// Adjusts `clone-max`, the fencing delay and manual fencing to these nodes.
+    Resize(Vec<String>),
+    ForgetNode(String),
+    RemoveManualFencing,
+    /// Loads the configuration of a new cluster, and waits until this node is a writable primary.
+    StartDatabase {
+        configuration: Vec<Object>,
+        /// The virtual IP, if this node already holds it and no service would bring it back.
+        held_vip: Option<IpNet>,
+    },
+    /// Stops the database on this node, and deletes all resources.
+    DeleteResources,
+
+    /// Checks that this node is still the primary of a clone, and saves the clone's definition.
+    SaveClone(String),
+    StopClone(String),
+    /// Replaces a stopped clone, and waits until this node is a writable primary.
+    ReplaceClone(String, Vec<Object>),
+    RestoreClone(String),
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct File {
+    pub(crate) path: PathBuf,
+    pub(crate) content: Vec<u8>,
+    pub(crate) mode: u32,
+    pub(crate) group: u32,
+}
+
+impl Change {
+    pub(crate) fn write(path: impl Into<PathBuf>, text: impl Into<Vec<u8>>) -> Change {
+        Change::file(path.into(), text.into(), 0o644)
+    }
+
+    pub(crate) fn write_secret(path: &str, secret: &[u8]) -> Change {
+        Change::file(path.into(), secret.to_vec(), 0o600)
+    }
+
+    fn file(path: PathBuf, content: Vec<u8>, mode: u32) -> Change {
+        Change::WriteFile(File {
+            path,
+            content,
+            mode,
+            group: 0,
+        })
+    }
+
+    pub(crate) fn units(verb: Verb, units: &[&str]) -> Change {
+        Change::Units(verb, units.iter().map(|unit| (*unit).to_owned()).collect())
+    }
+
+    /// What the confirmation says, unless the step's title covers this change.
+    pub(crate) fn summary(&self) -> Option<String> {
+        Some(match self {
+            Change::InstallPackages(packages) if !packages.is_empty() => format!("install {}", packages.join(", ")),
+            Change::Units(Verb::Disable, units) => format!("disable {}", units.join(" and ")),
+            Change::WriteFile(file) if file.path.starts_with("/etc/mysql") => format!("write {}", file.path.display()),
+            Change::RemoveStaticVip(vip, path) => format!("comment out {vip} in {}", path.display()),
+            Change::AddVip(vip) => format!("keep {vip} until the next reboot"),
+            Change::CreateAccounts => format!("create the user {REPLICATION_USER}"),
+            Change::MoveDataAside => "move its unrelated data aside".to_owned(),
+            Change::MakeReadOnly(_) => "set read_only".to_owned(),
+            _ => return None,
+        })
+    }
+
+    /// The equivalent shell commands for `--dry-run`, without secrets.
+    pub(crate) fn commands(&self) -> String {
+        let standby = |node: &str, how: &str| format!("crm_attribute --node {node} --name standby {how}");
+        match self {
+            Change::InstallBaton => format!(
+                "# Unless they exist: {}, {}, {}",
+                install::INSTALLED,
+                install::HANDOVER_FILE,
+                install::LINKS.join(", ")
+            ),
+            Change::InstallPackages(packages) if packages.is_empty() => "# All packages are installed.".to_owned(),
+            Change::InstallPackages(packages) => format!("apt-get {} {}", apt::INSTALL.join(" "), packages.join(" ")),
+            Change::WriteFile(File { path, mode: 0o600, .. }) => format!("# {}: a shared secret", path.display()),
+            Change::WriteFile(File { path, content, .. }) => {
+                with_input(&format!("cat >{}", path.display()), &String::from_utf8_lossy(content))
+            }
+            Change::RemoveFile(path) => format!("rm -f {}", path.display()),
+            Change::Units(verb, units) => format!("systemctl {} {}", verb.name(), units.join(" ")),
+            Change::Sync => "sync".to_owned(),
+            Change::CreateCertificate => format!("# {}: a new certificate and key", provision::CERTIFICATE),
+            Change::Tune => format!(
+                "# {}: parallel replication, unless you have configured it",
+                tuning::FILE
+            ),
+            Change::AwaitData => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
+            Change::ResetCluster => format!(
+                "# Unless it is a member already:\nsystemctl stop pacemaker.service corosync.service\n\
+                 mv {CIB_DIRECTORY} {CIB_DIRECTORY}-$(date +%s)"
+            ),
+            Change::LeaveCluster => format!("systemctl disable --now {}", systemd::CLUSTER.join(" ")),
+            Change::AwaitMembers(nodes) => format!("# Wait until {} are online.", nodes.join(", ")),
+            Change::Validate(_) => "# Load the resources into a copy of the CIB.".to_owned(),
+            Change::Configure(configuration)
+            | Change::StartDatabase { configuration, .. }
+            | Change::ReplaceClone(_, configuration) => load(configuration),
+            Change::Ban(node) => load(&[resources::ban(node)]),
+            Change::Unban(node) => format!("crm configure delete {}     # if it exists", ban_id(node)),
+            Change::Standby(node) | Change::StopDatabase(node) => standby(node, "--update on"),
+            Change::Resize(_) => "# Adjust clone-max and priority-fencing-delay to the number of nodes.".to_owned(),
+            Change::RemoveManualFencing => "# Delete the fence device with backend=manual, if there is one.".to_owned(),
+            Change::SaveClone(id) => format!("cibadmin --query --xpath \"//*[@id='{id}']\" >{ADOPTED_RESOURCE}"),
+            Change::StopClone(id) => format!("crm resource stop {id}"),
+            _ => format!("# {}", self.summary().unwrap_or_default()),
+        }
+    }
+}
+
+fn load(configuration: &[Object]) -> String {
+    let mut configuration = configuration.to_vec();
+    for object in &mut configuration {
+        if let Object::Primitive { agent, params, .. } = object
+            && agent.starts_with("stonith:")
+        {
+            for (_, value) in params.iter_mut().filter(|(name, value)| !is_public(name, value)) {
+                REDACTED.clone_into(value);
+            }
+        }
+    }
+    with_input("crm configure load update -", &crm::script(&configuration))
+}
+
+fn with_input(command: &str, text: &str) -> String {
+    format!("{command} <<'END'\n{}\nEND", text.trim_end())
+}

@@ -1,0 +1,130 @@
+//! Decides each node's part: which one is the primary, which get a copy, and under which IDs and addresses they are members.
+
+use super::{access, checks, servers, source, vip};
+use crate::cluster::corosync::Member;
+use crate::health::problems::Problem;
+use crate::mysql::admin::provision::Installed;
+use crate::platform::firewall::Firewall;
+use crate::setup::facts::node::NodeFacts;
+use crate::setup::spec::ClusterSpec;
+
+#[derive(Debug)]
+pub(crate) struct Layout<'a> {
+    pub(crate) spec: &'a ClusterSpec,
+    /// In the order of the specification's nodes, like `members`.
+    pub(crate) nodes: &'a [NodeFacts],
+    pub(crate) members: Vec<Member>,
+    pub(crate) primary: &'a NodeFacts,
+    /// The primary's server.
+    pub(crate) server: &'a Installed,
+    /// The nodes that get a copy of the primary's data.
+    pub(crate) recipients: Vec<&'a NodeFacts>,
+    pub(crate) firewall: Option<Firewall>,
+}
+
+impl<'a> Layout<'a> {
+    /// `vip_in_use`: a host answers at a virtual IP that the cluster does not manage yet.
+    pub(crate) fn new(
+        spec: &'a ClusterSpec,
+        nodes: &'a [NodeFacts],
+        vip_in_use: bool,
+    ) -> Result<Layout<'a>, Vec<Problem>> {
+        let mut problems = checks::cluster(spec, nodes);
+        if vip_in_use && !nodes.iter().any(|node| node.has_address(spec.vip.addr())) {
+            let problem = format!(
+                "{} is already in use by another host: choose a free address",
+                spec.vip.addr()
+            );
+            problems.push(Problem::everywhere(problem, None));
+        }
+        let database_nodes = &nodes[..spec.database_nodes().len()];
+        let (primary, server) = match source::choose(spec, database_nodes) {
+            Ok(source) => source,
+            Err(problem) => return Err([problems, vec![problem]].concat()),
+        };
+        let needs_copy = |node: &&NodeFacts| node.node != primary.node && !has_cluster_data(spec, node);
+        let recipients: Vec<&NodeFacts> = database_nodes.iter().filter(needs_copy).collect();
+        let members = members(spec, nodes);
+        let firewall = access::firewall(spec, nodes, primary);
+        problems.extend(servers::check_source(spec, database_nodes, primary, server));
+        problems.extend(servers::check_copies(spec, &recipients, primary, server));
+        if spec.mode.primary().is_none() || vip_in_use {
+            problems.extend(vip::check_movable(spec, nodes, &members, &primary.node));
+        }
+        if let Some(firewall) = &firewall {
+            problems.extend(
+                database_nodes
+                    .iter()
+                    .filter_map(|node| access::check_clients(firewall, node)),
+            );
+        }
+        if !problems.is_empty() {
+            return Err(problems);
+        }
+        Ok(Layout {
+            spec,
+            nodes,
+            members,
+            primary,
+            server,
+            recipients,
+            firewall,
+        })
+    }
+
+    pub(crate) fn gets_copy(&self, node: &str) -> bool {
+        self.recipients.iter().any(|recipient| recipient.node == node)
+    }
+
+    /// Whether a node already does its job in a running cluster, so that its settings and its server are left alone.
+    pub(crate) fn is_in_service(&self, node: &str) -> bool {
+        self.spec.mode.primary().is_some() && self.spec.is_member(node) && !self.gets_copy(node)
+    }
+
+    pub(crate) fn encrypts_replication(&self) -> bool {
+        let nodes = self.nodes.iter().filter(|node| !self.spec.is_witness(&node.node));
+        nodes.flat_map(|node| &node.server).all(Installed::can_encrypt)
+    }
+
+    /// Whether a recipient's data is unrelated to the primary's. It is moved aside before the copy, so that a failed copy cannot
+    /// put it back into the cluster.
+    pub(crate) fn has_unrelated_data(&self, node: &NodeFacts) -> bool {
+        // If each replicates from the other, both may have taken writes.
+        let is_replica = source::replicates(node, self.primary) && !source::follows(self.primary, node);
+        let awaits_copy = node
+            .server
+            .as_ref()
+            .is_some_and(|server| !server.is_whole && !server.running);
+        let is_resumed = awaits_copy && !self.spec.node_ids.is_empty();
+        !(self.spec.discard_old
+            || node.schemas().is_empty()
+            || was_in_service(self.spec, node)
+            || is_replica
+            || is_resumed)
+    }
+}
+
+/// Whether a node's data, complete or not, came from this cluster.
+fn was_in_service(spec: &ClusterSpec, node: &NodeFacts) -> bool {
+    // An adoption leaves the replicas stopped, with the data that they had under the old agent.
+    let is_left_over = spec.mode.is_adoption() && !node.server_is_running();
+    spec.mode.primary().is_some() && spec.is_member(&node.node) && node.in_cluster && !node.is_banned && !is_left_over
+}
+
+fn has_cluster_data(spec: &ClusterSpec, node: &NodeFacts) -> bool {
+    was_in_service(spec, node) && node.server.as_ref().is_some_and(|server| server.is_whole)
+}
+
+fn members(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Vec<Member> {
+    let mut highest = spec.node_ids.values().copied().max().unwrap_or(0);
+    let mut members = Vec::new();
+    for name in &spec.nodes {
+        let id = spec.node_ids.get(name).copied().unwrap_or(highest + 1);
+        highest = highest.max(id);
+        if let Some(address) = checks::address_of(name, nodes) {
+            let name = name.clone();
+            members.push(Member { id, name, address });
+        }
+    }
+    members
+}

@@ -1,0 +1,19 @@
+//! From a specification and the facts to a list of steps, or to the failed preflight checks. Nothing here has side effects.
+
+pub(super) mod access;
+pub(super) mod change;
+pub(super) mod checks;
+pub(super) mod layout;
+pub(super) mod removal;
+pub(super) mod resources;
+mod servers;
+pub(super) mod source;
+pub(super) mod step;
+pub(super) mod steps;
+mod vip;
+pub(super) mod warnings;
+
+#[cfg(test)]
+mod steps_tests;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,141 @@
+//! The steps of `baton remove`.
+
+use ipnet::IpNet;
+
+use super::change::Change;
+use super::step::{Action, Phase, Step};
+use super::steps::enable;
+use crate::cluster::corosync::{self, CorosyncConf};
+use crate::mysql::admin::provision::Product;
+use crate::platform::firewall::{self, Firewall};
+use crate::platform::systemd::{self, Verb};
+use crate::setup::spec::PASSWORD_FILE;
+
+/// The cluster as it is before the removal.
+pub(crate) struct Removal<'a> {
+    /// The node that runs the command.
+    pub(crate) local: &'a str,
+    pub(crate) conf: CorosyncConf,
+    pub(crate) product: Product,
+    pub(crate) database_nodes: Vec<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Leaver {
+    Offline,
+    Online,
+    /// Online, with data that no server may start on.
+    Incomplete,
+}
+
+impl Removal<'_> {
+    /// `firewalls`: the new rules of each remaining node that has any.
+    pub(crate) fn one_node(mut self, node: &str, state: Leaver, firewalls: &[(String, Firewall)]) -> Vec<Step> {
+        let mut steps = Vec::new();
+        if state != Leaver::Offline {
+            let title =
+                format!("Stop the database on {node}, after a switchover if it is the primary. Its data is kept");
+            steps.push(Step::new(title, Phase::Completion, Action::Evacuate(node.to_owned())));
+            let mut changes = leave();
+            changes.extend((state == Leaver::Online).then(|| self.allow_start()));
+            let title = format!("Stop Corosync and Pacemaker on {node}, and delete its copy of the cluster's secrets");
+            steps.push(Step::on(title, Phase::Removal, node, changes));
+        }
+        let rules = firewalls
+            .iter()
+            .map(|(node, new)| (node.clone(), vec![Change::write(firewall::RULES, new.rules())]));
+        steps.extend(Step::on_each(
+            format!("Remove {node} from the firewall rules"),
+            Phase::Removal,
+            rules,
+        ));
+        steps.extend(self.forget(node));
+        steps
+    }
+
+    /// Leaves plain replication behind. The local node is the primary.
+    pub(crate) fn whole_cluster(mut self, vips: &[IpNet], uses_sbd: bool) -> Vec<Step> {
+        let (local, unit, mut steps) = (self.local, self.product.unit(), Vec::new());
+        let members = self.conf.node_ids();
+        if uses_sbd {
+            // The watchdog resets a node without quorum, and one of two when the other leaves. So the member list is kept.
+            self.conf.set_votes(local, members.len());
+            let changes = vec![Change::write(corosync::FILE, self.conf.text())];
+            steps.push(Step::on(
+                format!("Give {local} the majority of the votes"),
+                Phase::Removal,
+                local,
+                changes,
+            ));
+        }
+        for node in members.keys().filter(|node| *node != local) {
+            let stop = vec![Change::StopDatabase(node.clone())];
+            steps.push(Step::on(format!("Put {node} in standby"), Phase::Removal, local, stop));
+            steps.push(if self.database_nodes.contains(node) {
+                // A rebuild may have started while the confirmation was waiting.
+                let mut changes = [vec![Change::RequireCompleteData], leave()].concat();
+                changes.extend([
+                    Change::MakeReadOnly(self.product.settings_file().into()),
+                    self.allow_start(),
+                ]);
+                changes.extend(enable(&[unit]));
+                Step::on(
+                    format!("Run {node} under {unit}, as a replica of {local}"),
+                    Phase::Removal,
+                    node,
+                    changes,
+                )
+            } else {
+                Step::on(
+                    format!("Stop Corosync and Pacemaker on {node}"),
+                    Phase::Removal,
+                    node,
+                    leave(),
+                )
+            });
+            if !uses_sbd {
+                steps.extend(self.forget(node));
+            }
+        }
+        // Enabled first, so that the server starts at the next boot whatever happens here.
+        let mut changes = vec![
+            Change::units(Verb::Enable, &[unit]),
+            Change::DeleteResources,
+            self.allow_start(),
+        ];
+        changes.push(Change::units(Verb::Start, &[unit]));
+        changes.extend(vips.iter().copied().map(Change::AddVip));
+        let title = format!("Restart the database on {local} under {unit}. Writes are interrupted for the restart");
+        steps.push(Step::on(title, Phase::Removal, local, [changes, leave()].concat()));
+        steps
+    }
+
+    fn forget(&mut self, node: &str) -> Vec<Step> {
+        self.conf.remove_node(node);
+        let remaining = Vec::from_iter(self.conf.node_ids().into_keys());
+        let conf = remaining
+            .iter()
+            .map(|name| (name.clone(), vec![Change::write(corosync::FILE, self.conf.text())]));
+        let mut steps = Vec::from_iter(Step::on_each(
+            format!("Remove {node} from corosync.conf"),
+            Phase::Removal,
+            conf,
+        ));
+        let changes = vec![Change::ForgetNode(node.to_owned()), Change::Resize(remaining)];
+        steps.push(Step::on(
+            format!("Remove {node} from the CIB"),
+            Phase::Removal,
+            self.local,
+            changes,
+        ));
+        steps
+    }
+
+    fn allow_start(&self) -> Change {
+        Change::RemoveFile(systemd::drop_in(self.product.unit()).into())
+    }
+}
+
+fn leave() -> Vec<Change> {
+    vec![Change::LeaveCluster, Change::RemoveFile(PASSWORD_FILE.into())]
+}

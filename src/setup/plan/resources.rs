@@ -1,0 +1,143 @@
+//! The Pacemaker configuration that setup creates. A test keeps it equal to `crm-examples/`, whose comments give the reasons.
+
+use ipnet::IpNet;
+
+use crate::cluster::configuration::Resource;
+use crate::cluster::crm::{Object, Operation, Pairs, pairs};
+use crate::platform::sbd;
+use crate::setup::fence::FenceDevice;
+use crate::setup::spec::{PASSWORD_FILE, REPLICATION_USER, VIP_RESOURCE, ban_id, default_resource};
+
+/// When two nodes lose contact, this delay lets the primary's node win the fencing race.
+pub(crate) const FENCING_DELAY: (&str, &str) = ("priority-fencing-delay", "3s");
+
+fn operation(name: &str, interval: u32, timeout: u32, options: &[(&str, &str)]) -> Operation {
+    let (name, options) = (name.to_owned(), pairs(options));
+    Operation {
+        name,
+        interval,
+        timeout,
+        options,
+    }
+}
+
+/// The database primitive and its clone, under the IDs of `resource`. `nodes` includes a witness.
+pub(super) fn database(resource: &Resource, nodes: usize, instances: usize, extra: Pairs) -> Vec<Object> {
+    let demote = ("on-fail", "demote");
+    let params = pairs(&[
+        ("replication_user", REPLICATION_USER),
+        ("replication_password_file", PASSWORD_FILE),
+        ("hang_timeout", "2s"),
+    ]);
+    let primitive = Object::Primitive {
+        id: resource.id.clone(),
+        agent: "ocf:baton:mysql".to_owned(),
+        params: [params, extra].concat(),
+        meta: Vec::new(),
+        operations: vec![
+            operation("start", 0, 300, &[]),
+            operation("stop", 0, 120, &[]),
+            operation("promote", 0, 180, &[demote]),
+            operation("demote", 0, 30, &[]),
+            operation("notify", 0, 30, &[]),
+            operation("monitor", 1, 10, &[("role", "Promoted"), demote]),
+            operation("monitor", 2, 10, &[("role", "Unpromoted")]),
+        ],
+    };
+    let mut meta = pairs(&[
+        ("promotable", "true"),
+        ("promoted-max", "1"),
+        ("promoted-node-max", "1"),
+    ]);
+    meta.extend(pairs(&[
+        ("clone-max", &instances.to_string()),
+        ("notify", "true"),
+        ("interleave", "true"),
+    ]));
+    if nodes == 2 {
+        meta.extend(pairs(&[("priority", "1")]));
+    }
+    let (id, primitive_id) = (resource.top.clone(), resource.id.clone());
+    vec![
+        primitive,
+        Object::Clone {
+            id,
+            primitive: primitive_id,
+            meta,
+        },
+    ]
+}
+
+pub(super) fn vip(vip: IpNet) -> Object {
+    Object::Primitive {
+        id: VIP_RESOURCE.to_owned(),
+        agent: "ocf:baton:floating-ip".to_owned(),
+        params: pairs(&[
+            ("ip", &vip.addr().to_string()),
+            ("cidr_netmask", &vip.prefix_len().to_string()),
+        ]),
+        meta: pairs(&[("priority", "INFINITY")]),
+        operations: vec![
+            operation("start", 0, 20, &[]),
+            operation("stop", 0, 20, &[]),
+            operation("monitor", 2, 10, &[]),
+        ],
+    }
+}
+
+/// Everything in a new cluster except the database and the fence devices.
+pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs) -> Vec<Object> {
+    let mut properties = pairs(&[
+        ("no-quorum-policy", "stop"),
+        ("node-health-strategy", "custom"),
+        ("node-health-green", "1"),
+        ("cluster-recheck-interval", "5min"),
+    ]);
+    if nodes == 2 {
+        properties.extend(pairs(&[FENCING_DELAY]));
+    }
+    let (resource, clone) = (VIP_RESOURCE.to_owned(), default_resource().top);
+    vec![
+        vip(address),
+        Object::FollowPrimary { resource, clone },
+        // crmsh accepts only one such command in a script.
+        Object::Properties([properties, extra_properties].concat()),
+        Object::ResourceDefaults(pairs(&[("resource-stickiness", "100")])),
+    ]
+}
+
+pub(super) fn sbd_properties() -> Pairs {
+    pairs(&[("stonith-watchdog-timeout", sbd::FENCING_TIMEOUT)])
+}
+
+pub(crate) fn ban(node: &str) -> Object {
+    Object::Ban {
+        id: ban_id(node),
+        resource: default_resource().top,
+        node: node.to_owned(),
+    }
+}
+
+/// A device for one node is named after it, so that a later command replaces that device and no other. The rest get `shared_id`.
+pub(super) fn fence_devices(devices: &[FenceDevice], shared_id: &str) -> Vec<Object> {
+    let (mut names, mut objects) = (Vec::new(), Vec::new());
+    for device in devices {
+        let name = device
+            .only_node()
+            .map_or(shared_id.to_owned(), |node| format!("fence-{node}"));
+        let earlier = names.iter().filter(|known| **known == name).count();
+        objects.push(Object::Primitive {
+            id: if earlier == 0 {
+                name.clone()
+            } else {
+                format!("{name}-{}", earlier + 1)
+            },
+            agent: format!("stonith:{}", device.agent),
+            params: device.options.clone(),
+            meta: Vec::new(),
+            operations: vec![operation("monitor", 60, 20, &[])],
+        });
+        names.push(name);
+    }
+    objects
+}

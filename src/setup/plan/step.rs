@@ -1,0 +1,132 @@
+//! A plan: the ordered steps of a command.
+
+use super::change::Change;
+
+pub(crate) struct Plan {
+    pub(crate) steps: Vec<Step>,
+    /// The nodes that are rolled back before the others.
+    pub(crate) roll_back_first: Vec<String>,
+}
+
+pub(crate) struct Step {
+    pub(crate) title: String,
+    pub(crate) phase: Phase,
+    pub(crate) action: Action,
+}
+
+/// What happens to a step when it, or a later one, fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+pub(crate) enum Phase {
+    /// Is left in place by a rollback.
+    Permanent,
+    /// Is rolled back.
+    Preparation,
+    /// Is rolled back, and takes something out of service: Ctrl-C has no effect until the cutover is done.
+    Downtime,
+    /// Like `Downtime`, but the node commits or rolls back on its own, even if the command is killed.
+    Cutover,
+    /// Comes after the commit, so a failure rolls nothing back. Rerunning the command resumes.
+    Completion,
+    /// Like `Completion`, but Ctrl-C has no effect, since the nodes disagree about the members meanwhile.
+    Removal,
+}
+
+pub(crate) enum Action {
+    /// All nodes work concurrently, each on its changes in order.
+    Changes(Vec<(String, Vec<Change>)>),
+    /// Switches over if the node is the primary, and stops its server.
+    Evacuate(String),
+    Rebuild {
+        node: String,
+        from: String,
+        discard_old: bool,
+    },
+    /// Waits until these nodes are semi-synchronous replicas.
+    AwaitReplicas(Vec<String>),
+    Drill(Drill),
+}
+
+/// Tries fencing and a switchover once, while an administrator is watching.
+pub(crate) struct Drill {
+    pub(crate) primary: String,
+    pub(crate) replica: String,
+    pub(crate) fences: bool,
+}
+
+impl Step {
+    pub(crate) fn new(title: impl Into<String>, phase: Phase, action: Action) -> Step {
+        let title = title.into();
+        Step { title, phase, action }
+    }
+
+    /// A step for all of these nodes that have any changes; none if no node has.
+    pub(crate) fn on_each(
+        title: impl Into<String>,
+        phase: Phase,
+        nodes: impl IntoIterator<Item = (String, Vec<Change>)>,
+    ) -> Option<Step> {
+        let nodes: Vec<_> = nodes.into_iter().filter(|(_, changes)| !changes.is_empty()).collect();
+        (!nodes.is_empty()).then(|| Step::new(title, phase, Action::Changes(nodes)))
+    }
+
+    pub(crate) fn on(title: impl Into<String>, phase: Phase, node: &str, changes: Vec<Change>) -> Step {
+        Step::new(title, phase, Action::Changes(vec![(node.to_owned(), changes)]))
+    }
+
+    /// The lines below the title in the confirmation. Nodes with the same changes share a line.
+    pub(crate) fn details(&self) -> Vec<String> {
+        let Action::Changes(nodes) = &self.action else {
+            return Vec::new();
+        };
+        let mut lines: Vec<(String, String)> = Vec::new();
+        for (node, changes) in nodes {
+            let summary = Vec::from_iter(changes.iter().filter_map(Change::summary)).join("; ");
+            match lines.iter_mut().find(|(_, other)| *other == summary) {
+                Some((names, _)) => *names += &format!(", {node}"),
+                None if summary.is_empty() => {}
+                None => lines.push((node.clone(), summary)),
+            }
+        }
+        lines
+            .iter()
+            .map(|(names, summary)| format!("{names}: {summary}"))
+            .collect()
+    }
+
+    /// The equivalent shell commands for `--dry-run`.
+    pub(crate) fn commands(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        match &self.action {
+            Action::Changes(nodes) => {
+                for (node, changes) in nodes {
+                    lines.push(format!("### On {node}"));
+                    lines.extend(changes.iter().map(Change::commands));
+                }
+            }
+            Action::Evacuate(node) => lines.push(format!("baton standby {node}")),
+            Action::Rebuild {
+                node,
+                from,
+                discard_old,
+            } => {
+                let flag = if *discard_old { " --discard-old" } else { "" };
+                lines.push(format!("baton rebuild {node} --from {from}{flag}"));
+            }
+            Action::AwaitReplicas(_) => lines.push("baton status --watch".to_owned()),
+            Action::Drill(Drill {
+                primary,
+                replica,
+                fences,
+            }) => {
+                if *fences {
+                    lines.extend(
+                        ["baton standby", "stonith_admin --reboot", "baton unstandby"]
+                            .map(|command| format!("{command} {replica}")),
+                    );
+                }
+                lines.extend([replica, primary].map(|node| format!("baton switchover {node}")));
+            }
+        }
+        lines
+    }
+}

@@ -1,0 +1,396 @@
+//! The steps of `baton setup` and `baton add`.
+//!
+//! A rollback undoes changes in reverse order. A server's settings are therefore written after it has stopped, so that they are
+//! gone again before it restarts.
+
+use super::change::Change;
+use super::layout::Layout;
+use super::resources;
+use super::servers::MB;
+use super::step::{Action, Drill, Phase, Plan, Step};
+use crate::cluster::corosync;
+use crate::cluster::crm::{Object, Pairs, pairs};
+use crate::platform::systemd::{self, Verb};
+use crate::platform::{firewall, packages, sbd};
+use crate::setup::facts::node::NodeFacts;
+use crate::setup::spec::{Mode, PASSWORD_FILE, Sbd, default_resource};
+
+/// The files that are the same on all nodes.
+pub(crate) struct SharedFiles {
+    /// Corosync's configuration and key; none if the cluster is adopted.
+    pub(crate) corosync: Option<(String, Vec<u8>)>,
+    pub(crate) password: Vec<u8>,
+}
+
+impl Layout<'_> {
+    /// `local` is the node that runs the command.
+    pub(crate) fn plan(&self, local: &str, files: &SharedFiles) -> Plan {
+        let (spec, primary) = (self.spec, &self.primary.node);
+        let is_running = spec.mode.primary().is_some();
+        // Stopping the cluster stack would make the watchdog reset the last nodes.
+        let membership = if spec.uses_sbd() {
+            Phase::Permanent
+        } else {
+            Phase::Preparation
+        };
+        let (existing, new): (Vec<_>, Vec<_>) = self.nodes.iter().partition(|node| self.is_in_service(&node.node));
+        let validate = Change::Validate([self.additions(), self.database_resources()].concat());
+        let mut steps = Vec::from_iter(each("Install packages", Phase::Preparation, self.nodes, |node| {
+            self.install(node, files)
+        }));
+        if is_running {
+            let mut changes = vec![validate.clone()];
+            if !spec.mode.is_adoption() {
+                // Otherwise Pacemaker would take a joining node's own server for an instance of the clone.
+                let banned = spec
+                    .nodes
+                    .iter()
+                    .filter(|node| spec.is_witness(node) || self.gets_copy(node));
+                changes.extend(banned.cloned().map(Change::Ban));
+            }
+            steps.push(Step::on(
+                "Validate the Pacemaker configuration",
+                membership,
+                local,
+                changes,
+            ));
+        }
+        // The existing members expect a new node's vote as soon as they know of it, so that node starts first.
+        steps.extend(each(
+            "Start Corosync and Pacemaker",
+            membership,
+            new.iter().copied(),
+            |node| self.join(node, files),
+        ));
+        steps.extend(each("Update the member list", membership, existing, |node| {
+            self.join(node, files)
+        }));
+        let mut changes = Vec::from_iter((!spec.mode.is_adoption()).then(|| Change::AwaitMembers(spec.nodes.clone())));
+        changes.extend((!is_running).then_some(validate));
+        steps.extend(Step::on_each(
+            "Check the cluster",
+            Phase::Preparation,
+            [(local.to_owned(), changes)],
+        ));
+        steps.extend(self.take_over(local));
+        steps.extend(self.copy_data());
+        let roll_back_first = if is_running { names(&new) } else { vec![primary.clone()] };
+        Plan { steps, roll_back_first }
+    }
+
+    fn install(&self, node: &NodeFacts, files: &SharedFiles) -> Vec<Change> {
+        let has_database = !self.spec.is_witness(&node.node);
+        let firewall = self.firewall.as_ref().filter(|_| has_database);
+        let mut missing = node.packages.missing(
+            has_database.then_some(self.server.product.family),
+            node.server.is_some(),
+        );
+        for (package, is_needed) in [
+            (packages::FIREWALL, firewall.is_some()),
+            (packages::SBD, self.spec.uses_sbd()),
+        ] {
+            if is_needed && !node.packages.has(package) {
+                missing.push(package.to_owned());
+            }
+        }
+        let mut changes = vec![
+            Change::InstallBaton,
+            Change::InstallPackages(missing),
+            Change::write_secret(PASSWORD_FILE, &files.password),
+        ];
+        if let Some(firewall) = firewall {
+            changes.push(Change::write(firewall::RULES, firewall.rules()));
+            changes.push(Change::write(
+                format!("/etc/systemd/system/{}", firewall::UNIT),
+                firewall::UNIT_TEXT,
+            ));
+            changes.extend(enable(&[firewall::UNIT]));
+        }
+        changes
+    }
+
+    fn join(&self, node: &NodeFacts, files: &SharedFiles) -> Vec<Change> {
+        let mut changes = Vec::new();
+        if let Some((conf, key)) = &files.corosync {
+            changes.push(Change::ResetCluster);
+            changes.push(Change::write_secret(corosync::KEY_FILE, key));
+            changes.push(Change::write(corosync::FILE, conf.as_str()));
+        }
+        // SBD can only start together with Corosync.
+        if self.spec.uses_sbd() && node.watchdog != sbd::Watchdog::Armed {
+            changes.push(Change::write(sbd::SETTINGS_FILE, sbd::SETTINGS));
+            changes.push(Change::write(systemd::drop_in(sbd::UNIT), sbd::LOAD_SOFTDOG));
+            changes.push(Change::units(Verb::Stop, &systemd::CLUSTER[..2]));
+            changes.push(Change::units(Verb::Enable, &[sbd::UNIT]));
+        }
+        changes.extend(enable(&systemd::CLUSTER));
+        changes
+    }
+
+    /// The steps in which Pacemaker gets control of the servers.
+    fn take_over(&self, local: &str) -> Vec<Step> {
+        let (spec, mut steps) = (self.spec, Vec::new());
+        let stop_servers = |phase: Phase, nodes: &[&NodeFacts]| {
+            let title = format!("Stop the standalone database service on {}", names(nodes).join(", "));
+            each(&title, phase, nodes.iter().copied(), |node| self.stop_standalone(node))
+        };
+        match &spec.mode {
+            Mode::Create => {
+                steps.extend(stop_servers(Phase::Downtime, &self.recipients));
+                steps.push(self.cutover());
+                return steps;
+            }
+            // Until the cutover, the old agent may still promote a replica.
+            Mode::Adopt { .. } => {
+                steps.push(self.cutover());
+                steps.extend(stop_servers(Phase::Completion, &self.recipients));
+            }
+            // An interrupted cutover may have left the primary's unit enabled.
+            _ => steps.extend(stop_servers(
+                Phase::Preparation,
+                &Vec::from_iter(&self.nodes[..spec.database_nodes().len()]),
+            )),
+        }
+        let mut changes = Vec::from_iter(names(&self.recipients).into_iter().map(Change::Standby));
+        changes.extend(spec.database_nodes().iter().cloned().map(Change::Unban));
+        changes.push(Change::Resize(spec.nodes.clone()));
+        changes.extend(
+            Some(self.additions())
+                .filter(|objects| !objects.is_empty())
+                .map(Change::Configure),
+        );
+        if spec.fences_automatically() && matches!(spec.mode, Mode::Reconfigure { .. } | Mode::FinishAdoption { .. }) {
+            changes.push(Change::RemoveManualFencing);
+        }
+        steps.push(Step::on(
+            "Update the Pacemaker configuration",
+            Phase::Completion,
+            local,
+            changes,
+        ));
+        steps
+    }
+
+    fn stop_standalone(&self, node: &NodeFacts) -> Vec<Change> {
+        let mut changes = vec![Change::units(Verb::Stop, &self.units(node))];
+        changes.extend(self.retire_units(node));
+        if self.gets_copy(&node.node) {
+            changes.extend(self.settings(node));
+            changes.extend([Change::AwaitData, Change::Sync]);
+        }
+        changes
+    }
+
+    /// The only step during which no client can write.
+    fn cutover(&self) -> Step {
+        let (primary, vip) = (self.primary, self.spec.vip);
+        let configuration = self.database_resources();
+        let standby = Vec::from_iter(names(&self.recipients).into_iter().map(Change::Standby));
+        let (stop, start) = if let Mode::Adopt { resource, .. } = &self.spec.mode {
+            let id = &resource.top;
+            let stop = [
+                vec![Change::SaveClone(id.clone())],
+                standby,
+                vec![Change::StopClone(id.clone())],
+            ];
+            (stop.concat(), Change::ReplaceClone(id.clone(), configuration))
+        } else {
+            // Pacemaker must not learn of the database earlier: it would find the running server and stop it.
+            let stop = [standby, vec![Change::units(Verb::Stop, &self.units(primary))]];
+            let held_vip = (primary.has_address(vip.addr()) && !primary.keepalived).then_some(vip);
+            let configuration = [self.additions(), configuration].concat();
+            (
+                stop.concat(),
+                Change::StartDatabase {
+                    configuration,
+                    held_vip,
+                },
+            )
+        };
+        // The units stay enabled until the cluster works, so that a reboot brings the standalone server back.
+        let changes = [stop, self.settings(primary), vec![start], self.retire_units(primary)].concat();
+        let title = format!(
+            "Restart {} on {} ({} MB) as the cluster's primary. Writes are interrupted for the restart",
+            self.server.product,
+            primary.node,
+            self.server.bytes / MB
+        );
+        Step::on(title, Phase::Cutover, &primary.node, changes)
+    }
+
+    /// The units that run the database and the virtual IP without the cluster.
+    fn units(&self, node: &NodeFacts) -> Vec<&'static str> {
+        let mut units = vec![self.server.product.unit()];
+        units.extend(node.keepalived.then_some(systemd::KEEPALIVED));
+        units
+    }
+
+    fn retire_units(&self, node: &NodeFacts) -> Vec<Change> {
+        let drop_in = Change::write(systemd::drop_in(self.server.product.unit()), systemd::REFUSE_START);
+        vec![Change::units(Verb::Disable, &self.units(node)), drop_in]
+    }
+
+    fn settings(&self, node: &NodeFacts) -> Vec<Change> {
+        let (product, mut changes) = (self.server.product, Vec::new());
+        if let Some((file, text)) = product.certificate_settings() {
+            changes.extend([Change::CreateCertificate, Change::write(file, text)]);
+        }
+        for member in self.members.iter().filter(|member| member.name == node.node) {
+            changes.extend([
+                Change::write(product.settings_file(), product.settings(member.id)),
+                Change::Tune,
+            ]);
+        }
+        changes
+    }
+
+    /// What the cutover loads; empty if it is in the past.
+    fn database_resources(&self) -> Vec<Object> {
+        let (spec, mut params) = (self.spec, Pairs::new());
+        if self.encrypts_replication() {
+            // Each server has a self-signed certificate, which no replica could verify.
+            params = pairs(&[("replication_ssl", "true"), ("replication_ssl_verify", "false")]);
+        }
+        if self.primary.settings().is_some_and(|settings| settings.runs_events) {
+            params.extend(pairs(&[("event_scheduler", "true")]));
+        }
+        let (nodes, instances) = (spec.nodes.len(), spec.database_nodes().len());
+        match &spec.mode {
+            Mode::Create => {
+                let properties = if spec.uses_sbd() {
+                    resources::sbd_properties()
+                } else {
+                    Pairs::new()
+                };
+                let mut objects = resources::database(&default_resource(), nodes, instances, params);
+                objects.extend(resources::base(spec.vip, nodes, properties));
+                objects.extend(spec.witness.as_deref().map(resources::ban));
+                objects
+            }
+            Mode::Adopt { resource, kept } => {
+                resources::database(resource, nodes, instances, [params, kept.clone()].concat())
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The fence devices, and what changes in a running cluster.
+    fn additions(&self) -> Vec<Object> {
+        let spec = self.spec;
+        let shared_id = match &spec.mode {
+            Mode::Add { node, .. } => format!("fence-{node}"),
+            _ => "fence".to_owned(),
+        };
+        let mut objects = resources::fence_devices(&spec.devices, &shared_id);
+        if spec.mode.is_adoption() && !spec.devices.is_empty() {
+            objects.push(Object::Properties(pairs(&[("stonith-enabled", "true")])));
+        }
+        if let Mode::Reconfigure { old_vip, .. } = &spec.mode {
+            objects.extend(old_vip.is_some().then(|| resources::vip(spec.vip)));
+            objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(resources::sbd_properties())));
+        }
+        objects
+    }
+
+    fn copy_data(&self) -> Vec<Step> {
+        let (spec, from) = (self.spec, &self.primary.node);
+        let prepare = each(
+            "Prepare the nodes for replication",
+            Phase::Completion,
+            self.nodes,
+            |node| {
+                // Not before the cluster has the virtual IP: until then, a reboot must bring it back.
+                let places = node.static_vip.iter();
+                let mut changes = Vec::from_iter(
+                    places.map(|(place, _)| Change::RemoveStaticVip(spec.vip.addr(), place.path.clone())),
+                );
+                if node.node == *from && !self.recipients.is_empty() {
+                    changes.push(Change::CreateAccounts);
+                } else if self.gets_copy(&node.node) && self.has_unrelated_data(node) {
+                    changes.push(Change::MoveDataAside);
+                }
+                changes
+            },
+        );
+        let mut steps = Vec::from_iter(prepare);
+        let fate = match spec.discard_old {
+            true => "DELETED (--discard-old)".to_owned(),
+            false => format!("kept in {}/.baton/before-setup-*", self.server.datadir),
+        };
+        for node in names(&self.recipients) {
+            let title = format!(
+                "Replace the data of {node} with a copy from {from}, which stays online. Tables and rows that only {node} has \
+                 will not be in the cluster. Its current data is {fate}"
+            );
+            let (from, discard_old) = (from.clone(), spec.discard_old);
+            steps.push(Step::new(
+                title,
+                Phase::Completion,
+                Action::Rebuild {
+                    node,
+                    from,
+                    discard_old,
+                },
+            ));
+        }
+        if !self.recipients.is_empty() {
+            let action = Action::AwaitReplicas(names(&self.recipients));
+            steps.push(Step::new(
+                "Wait for semi-synchronous replication",
+                Phase::Completion,
+                action,
+            ));
+        }
+        steps
+    }
+
+    /// The drill on one of `replicas`. The node that runs the command is not fenced.
+    pub(crate) fn drill(&self, local: &str, replicas: &[String]) -> Option<Step> {
+        let primary = self.primary.node.clone();
+        let replica = replicas
+            .iter()
+            .filter(|node| **node != primary)
+            .min_by_key(|node| *node == local)?
+            .clone();
+        let fences = self.spec.fences_automatically() && replica != local;
+        let fencing = if fences {
+            format!("POWER-CYCLE {replica}, then ")
+        } else {
+            String::new()
+        };
+        let title = format!(
+            "Run a drill: {fencing}switch over to {replica} and back. Writes pause twice for about a second, and applications \
+             that still connect to {primary} directly cannot write in between. --without-drill skips this"
+        );
+        Some(Step::new(
+            title,
+            Phase::Completion,
+            Action::Drill(Drill {
+                primary,
+                replica,
+                fences,
+            }),
+        ))
+    }
+}
+
+fn each<'a>(
+    title: &str,
+    phase: Phase,
+    nodes: impl IntoIterator<Item = &'a NodeFacts>,
+    changes: impl Fn(&NodeFacts) -> Vec<Change>,
+) -> Option<Step> {
+    Step::on_each(
+        title,
+        phase,
+        nodes.into_iter().map(|node| (node.node.clone(), changes(node))),
+    )
+}
+
+pub(crate) fn enable(units: &[&str]) -> [Change; 2] {
+    [Change::units(Verb::Enable, units), Change::units(Verb::Start, units)]
+}
+
+pub(crate) fn names(nodes: &[&NodeFacts]) -> Vec<String> {
+    nodes.iter().map(|node| node.node.clone()).collect()
+}

@@ -1,0 +1,132 @@
+use std::collections::BTreeSet;
+
+use super::change::Change;
+use super::layout::Layout;
+use super::resources;
+use super::step::{Action, Phase, Plan, Step};
+use super::steps::SharedFiles;
+use super::tests::{net, nodes, running, spec};
+use crate::cluster::crm;
+use crate::platform::sbd::Watchdog;
+use crate::setup::facts::node::NodeFacts;
+use crate::setup::fence::FenceDevice;
+use crate::setup::spec::{ClusterSpec, Sbd, default_resource};
+
+const SECRET: &str = "s3cret";
+
+fn plan(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Plan {
+    let files = SharedFiles {
+        corosync: Some((String::new(), SECRET.into())),
+        password: SECRET.into(),
+    };
+    Layout::new(spec, nodes, false).unwrap().plan("web1", &files)
+}
+
+fn dry_run(plan: &Plan) -> String {
+    Vec::from_iter(plan.steps.iter().flat_map(Step::commands)).join("\n")
+}
+
+fn changes(plan: &Plan) -> Vec<(Phase, &str, &Change)> {
+    let mut all = Vec::new();
+    for step in &plan.steps {
+        if let Action::Changes(nodes) = &step.action {
+            for (node, changes) in nodes {
+                all.extend(changes.iter().map(|change| (step.phase, node.as_str(), change)));
+            }
+        }
+    }
+    all
+}
+
+/// Each command as a sorted list of words, with every operation as one word.
+fn commands(script: &str) -> BTreeSet<Vec<String>> {
+    let sorted = |text: &str| Vec::from_iter(BTreeSet::from_iter(text.split_whitespace())).join(" ");
+    let script = script
+        .replace("\\\n", " ")
+        .replace('"', "")
+        .replace("user=replica", "user=baton_replica");
+    let lines = script.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let lines = lines.filter(|line| !line.starts_with("primitive fence "));
+    lines.map(|line| line.split(" op ").map(sorted).collect()).collect()
+}
+
+#[test]
+fn the_examples_show_what_setup_configures() {
+    for (count, example) in [
+        (2, include_str!("../../../crm-examples/two-nodes.crm")),
+        (3, include_str!("../../../crm-examples/three-nodes.crm")),
+    ] {
+        let mut objects = resources::database(&default_resource(), count, count, Vec::new());
+        objects.extend(resources::base("10.86.0.100/24".parse().unwrap(), count, Vec::new()));
+        assert_eq!(commands(&crm::script(&objects)), commands(example));
+    }
+}
+
+#[test]
+fn a_dry_run_shows_the_commands_and_no_secret() {
+    let (mut spec, mut nodes) = (spec(3), nodes(3));
+    let device = |hosts: &str| FenceDevice::parse(&format!("fence_x pin={SECRET} pcmk_host_list={hosts}")).unwrap();
+    spec.devices = vec![device("web1"), device("web1"), device("web2,web3")];
+    (spec.witness, spec.sbd, spec.discard_old) = (Some("web3".to_owned()), Sbd::Enable, true);
+    nodes.iter_mut().for_each(|node| node.watchdog = Watchdog::Idle);
+    let text = dry_run(&plan(&spec, &nodes));
+    for part in [
+        "-- corosync pacemaker pacemaker-cli-utils crmsh mariadb-backup=1:11.8.6 sbd",
+        "-- corosync pacemaker pacemaker-cli-utils crmsh sbd",
+        "primitive fence-web1-2 stonith:fence_x params pin=\"***\" pcmk_host_list=web1 op",
+        "primitive fence stonith:fence_x",
+        "clone-max=2",
+        "-inf: web3",
+        "stonith-watchdog-timeout=10s",
+        "baton rebuild web2 --from web1 --discard-old",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+    assert!(
+        !text.contains(SECRET) && !text.contains("priority-fencing-delay"),
+        "{text}"
+    );
+    assert_eq!(text.matches("\nproperty ").count(), 1);
+}
+
+#[test]
+fn nothing_that_cannot_be_undone_happens_before_the_cutover_is_complete() {
+    let mut nodes = nodes(2);
+    nodes[1].server = nodes[0].server.clone();
+    let data_from = Some("web1".to_owned());
+    let plan = plan(&ClusterSpec { data_from, ..spec(2) }, &nodes);
+    assert!(plan.steps.is_sorted_by_key(|step| step.phase));
+    let mut irreversible = changes(&plan);
+    irreversible.retain(|(_, _, change)| matches!(change, Change::MoveDataAside | Change::CreateAccounts));
+    assert_eq!(
+        Vec::from_iter(irreversible.iter().map(|(phase, ..)| *phase)),
+        [Phase::Completion; 2]
+    );
+}
+
+#[test]
+fn a_virtual_ip_that_no_service_restores_is_restored_by_the_rollback() {
+    for (keepalived, expected) in [(false, Some(net(100, 24))), (true, None)] {
+        let mut nodes = nodes(2);
+        nodes[0].addresses.push(net(100, 32));
+        nodes[0].keepalived = keepalived;
+        let plan = plan(&spec(2), &nodes);
+        let held = changes(&plan).into_iter().find_map(|(_, _, change)| match change {
+            Change::StartDatabase { held_vip, .. } => Some(*held_vip),
+            _ => None,
+        });
+        assert_eq!(held, Some(expected));
+        assert_eq!(
+            dry_run(&plan).contains("stop mariadb.service keepalived.service"),
+            keepalived
+        );
+    }
+}
+
+#[test]
+fn a_rerun_leaves_the_settings_and_the_data_of_working_nodes_alone() {
+    let mut nodes = nodes(2);
+    nodes.iter_mut().for_each(|node| node.in_cluster = true);
+    let text = dry_run(&plan(&running("web1", &[1, 2]), &nodes));
+    assert!(!text.contains("zz-baton.cnf") && !text.contains("rebuild"), "{text}");
+}

@@ -1,0 +1,390 @@
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use super::checks::LEAVE_BY_HAND;
+use super::layout::Layout;
+use super::warnings::warnings;
+use crate::health::problems::Problem;
+use crate::mysql::admin::provision::{Installed, ServerSettings};
+use crate::platform::firewall::{self, Clients};
+use crate::platform::network_config::Place;
+use crate::platform::packages::Packages;
+use crate::platform::sbd::Watchdog;
+use crate::setup::facts::node::NodeFacts;
+use crate::setup::spec::{ClusterSpec, Mode, Sbd};
+
+const MB: u64 = 1_000_000;
+
+fn ip(last: u8) -> IpAddr {
+    IpAddr::from([192, 0, 2, last])
+}
+
+pub(super) fn net(last: u8, prefix: u8) -> IpNet {
+    IpNet::new(ip(last), prefix).unwrap()
+}
+
+pub(super) fn spec(count: u8) -> ClusterSpec {
+    ClusterSpec {
+        mode: Mode::Create,
+        nodes: (1..=count).map(|id| format!("web{id}")).collect(),
+        witness: None,
+        node_ids: [].into(),
+        vip: net(100, 24),
+        data_from: None,
+        clients: Vec::new(),
+        devices: Vec::new(),
+        sbd: Sbd::Off,
+        has_fencing: false,
+        discard_old: false,
+    }
+}
+
+/// After an interrupted run that made these nodes members.
+fn resumed(ids: &[usize]) -> ClusterSpec {
+    let node_ids = ids.iter().map(|id| (format!("web{id}"), *id)).collect();
+    ClusterSpec { node_ids, ..spec(2) }
+}
+
+pub(super) fn running(primary: &str, ids: &[usize]) -> ClusterSpec {
+    let (primary, old_vip) = (primary.to_owned(), None);
+    let mode = Mode::Reconfigure { primary, old_vip };
+    ClusterSpec { mode, ..resumed(ids) }
+}
+
+fn server(schemas: &[&str]) -> Installed {
+    Installed {
+        product: serde_json::from_str(r#"{"family":"MariaDb","version":[11,8,6]}"#).unwrap(),
+        datadir: "/var/lib/mysql".to_owned(),
+        schemas: schemas.iter().map(|name| (*name).to_owned()).collect(),
+        bytes: 1000 * MB,
+        free: 5000 * MB,
+        running: true,
+        refusal: None,
+        source: None,
+        is_replica: false,
+        is_whole: true,
+        not_copied: Vec::new(),
+        settings: None,
+    }
+}
+
+/// Healthy nodes, of which only the first has data.
+pub(super) fn nodes(count: u8) -> Vec<NodeFacts> {
+    let node = |id: u8| NodeFacts {
+        node: format!("web{id}"),
+        host_name: format!("web{id}"),
+        server: Some(server(if id == 1 { &["shop"] } else { &[] })),
+        packages: Packages::read("apt installed 3.0\nmariadb-server installed 1:11.8.6\n", ""),
+        peers: (1..=count).map(|id| (format!("web{id}"), ip(10 + id))).collect(),
+        addresses: vec![net(10 + id, 24)],
+        ..NodeFacts::default()
+    };
+    (1..=count).map(node).collect()
+}
+
+fn edit(node: &mut NodeFacts) -> &mut Installed {
+    node.server.as_mut().unwrap()
+}
+
+fn settings(node: &mut NodeFacts) -> &mut ServerSettings {
+    let settings = edit(node).settings.get_or_insert_default();
+    settings.port = 3306;
+    settings
+}
+
+/// The primary and the recipients, such as `web1 -> web2 (aside)`, or the failed checks. The virtual IP is in use if a node has it.
+fn outcome(spec: &ClusterSpec, nodes: &[NodeFacts]) -> String {
+    let vip_in_use = spec.mode.primary().is_none() && nodes.iter().any(|node| node.has_address(ip(100)));
+    match Layout::new(spec, nodes, vip_in_use) {
+        Err(problems) => refusal(&problems),
+        Ok(layout) => layout
+            .recipients
+            .iter()
+            .fold(layout.primary.node.clone(), |text, node| {
+                let aside = if layout.has_unrelated_data(node) {
+                    " (aside)"
+                } else {
+                    ""
+                };
+                format!("{text} -> {}{aside}", node.node)
+            }),
+    }
+}
+
+fn refusal(problems: &[Problem]) -> String {
+    let line = |one: &Problem| {
+        format!(
+            "{}: {} {:?}\n",
+            one.node.as_deref().unwrap_or("all"),
+            one.problem,
+            one.next
+        )
+    };
+    problems.iter().map(line).collect()
+}
+
+#[track_caller]
+fn assert_refused(spec: &ClusterSpec, nodes: &[NodeFacts], part: &str) {
+    let text = outcome(spec, nodes);
+    assert!(text.contains(part), "{part}: {text}");
+}
+
+#[test]
+fn the_node_with_data_becomes_primary() {
+    assert_eq!(outcome(&spec(2), &nodes(2)), "web1 -> web2");
+}
+
+#[test]
+fn a_witness_needs_no_server_and_no_address() {
+    let (mut spec, mut nodes) = (spec(3), nodes(3));
+    (nodes[2].server, nodes[2].addresses) = (None, Vec::new());
+    assert_refused(&spec, &nodes, "web3: it has no address in 192.0.2.0/24");
+    spec.witness = Some("web3".to_owned());
+    assert_eq!(outcome(&spec, &nodes), "web1 -> web2");
+}
+
+#[test]
+fn of_two_nodes_with_data_one_is_named_and_the_other_is_moved_aside() {
+    let (mut spec, mut nodes) = (spec(2), nodes(2));
+    nodes[1].server = Some(server(&["blog"]));
+    assert_refused(&spec, &nodes, "web1 has shop; web2 has blog");
+    spec.data_from = Some("web7".to_owned());
+    assert_refused(&spec, &nodes, "web7 is not one of the database nodes");
+    spec.data_from = Some("web2".to_owned());
+    assert_eq!(outcome(&spec, &nodes), "web2 -> web1 (aside)");
+    assert_eq!(outcome(&running("web1", &[1, 2]), &nodes), "web1 -> web2 (aside)");
+}
+
+#[test]
+fn in_a_running_cluster_only_a_node_with_incomplete_data_gets_a_copy() {
+    let (spec, mut nodes) = (running("web1", &[1, 2]), nodes(2));
+    (nodes[1].in_cluster, nodes[1].server) = (true, Some(server(&["shop"])));
+    edit(&mut nodes[1]).free = 0;
+    assert_eq!(outcome(&spec, &nodes), "web1");
+    (edit(&mut nodes[1]).is_whole, edit(&mut nodes[1]).free) = (false, 5000 * MB);
+    assert_eq!(outcome(&spec, &nodes), "web1 -> web2");
+}
+
+#[test]
+fn all_failed_checks_are_reported_at_once() {
+    let (spec, mut nodes) = (spec(2), nodes(2));
+    nodes[0].peers.remove("web2");
+    nodes[1].peers.insert("web1".to_owned(), [127, 0, 1, 1].into());
+    nodes[1].clock_offset_ms = 5000;
+    nodes[1].foreign_cluster = Some("old".to_owned());
+    edit(&mut nodes[0]).source = Some("db3".to_owned());
+    edit(&mut nodes[0]).not_copied = vec!["shop.options (MyISAM)".to_owned()];
+    edit(&mut nodes[1]).free = 500 * MB;
+    nodes.iter_mut().for_each(|node| settings(node).in_galera = true);
+    let text = refusal(&Layout::new(&spec, &nodes, true).unwrap_err());
+    for part in [
+        "web1: cannot resolve the host name web2",
+        "web2: resolves web1 to the loopback address 127.0.1.1",
+        "sed -i -E '/^(127|::1)/s/",
+        "its clock differs from this node's by 5 s",
+        "another cluster, \"old\"",
+        "replicates from db3",
+        "would skip shop.options (MyISAM)",
+        "web1: its server is part of a Galera cluster",
+        "web2: its server is part of a Galera cluster",
+        "500 MB free, but the copy needs 1100 MB",
+        "192.0.2.100 is already in use",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
+
+#[test]
+fn the_data_of_a_cluster_without_a_primary_is_left_alone() {
+    let mut nodes = nodes(2);
+    nodes[1].in_cluster = true;
+    assert_refused(&spec(2), &nodes, "run this command on a node of that cluster");
+    assert_refused(&running("web1", &[1]), &nodes, LEAVE_BY_HAND);
+}
+
+#[test]
+fn a_node_without_a_server_must_get_the_same_release_series() {
+    let mut nodes = nodes(2);
+    nodes[1].server = None;
+    let mut offered = |version: &str| {
+        let policy = format!("mariadb-server:\n  Installed: (none)\n  Candidate: {version}\n");
+        nodes[1].packages = Packages::read("apt installed 3.0\n", &policy);
+        outcome(&spec(2), &nodes)
+    };
+    assert_eq!(offered("1:11.8.9-0+deb13u1"), "web1 -> web2");
+    assert!(offered("1:10.11.19-0+deb12u1").contains("install MariaDB 10.11.19, but web1 runs MariaDB 11.8.6"));
+    assert!(offered("(none)").contains("apt offers none"));
+}
+
+#[test]
+fn a_replica_without_room_for_two_copies_needs_discard_old() {
+    for is_whole in [true, false] {
+        let (mut spec, mut nodes) = (spec(2), nodes(2));
+        nodes[1].server = Some(Installed {
+            is_whole,
+            free: 500 * MB,
+            ..replica("web1")
+        });
+        assert_refused(&spec, &nodes, "--discard-old");
+        spec.discard_old = true;
+        assert_eq!(outcome(&spec, &nodes), "web1 -> web2");
+    }
+}
+
+#[test]
+fn replicas_outside_the_cluster_get_a_warning() {
+    let (spec, mut nodes) = (spec(2), nodes(2));
+    settings(&mut nodes[0]).replicas = ["192.0.2.12", "web2.example.net", "192.0.2.7"]
+        .map(str::to_owned)
+        .to_vec();
+    let mut lines = warnings(&Layout::new(&spec, &nodes, false).unwrap());
+    lines.retain(|line| line.contains("replicates from"));
+    assert!(lines.len() == 1 && lines[0].starts_with("192.0.2.7 "), "{lines:?}");
+}
+
+/// The default data directory may hold an outdated copy.
+#[test]
+fn data_that_no_server_uses_is_not_taken_over() {
+    let mut nodes = nodes(2);
+    edit(&mut nodes[0]).running = false;
+    assert_refused(&spec(2), &nodes, "systemctl start mariadb.service");
+    nodes[1].server = nodes[0].server.replace(server(&[]));
+    assert_refused(&resumed(&[1, 2]), &nodes, "web2: no server is running");
+}
+
+#[test]
+fn a_virtual_ip_must_be_able_to_move() {
+    let with = |change: &dyn Fn(&mut [NodeFacts])| {
+        let mut nodes = nodes(2);
+        nodes[0].addresses.push(net(100, 24));
+        change(&mut nodes);
+        outcome(&spec(2), &nodes)
+    };
+    let place = Place {
+        path: "/etc/network/interfaces".into(),
+        line: 7,
+    };
+    assert_eq!(with(&|_| ()), "web1 -> web2");
+    assert!(
+        with(&|nodes| nodes[1].static_vip.push((place.clone(), false))).contains("editor +7 /etc/network/interfaces")
+    );
+    assert!(with(&|nodes| nodes[1].addresses.push(net(100, 24))).contains("move the address to web1 first"));
+    assert!(with(&|nodes| nodes[0].addresses = vec![net(100, 24)]).contains("its only address in that subnet"));
+    assert!(
+        with(&|nodes| _ = nodes[1].peers.insert("web1".to_owned(), ip(100))).contains("resolves to the virtual IP")
+    );
+}
+
+#[test]
+fn in_a_running_cluster_only_a_new_virtual_ip_is_checked() {
+    let (spec, mut nodes) = (running("web1", &[1, 2]), nodes(2));
+    nodes[1].addresses.push(net(100, 24));
+    assert!(Layout::new(&spec, &nodes, false).is_ok() && Layout::new(&spec, &nodes, true).is_err());
+}
+
+fn replica(source: &str) -> Installed {
+    Installed {
+        source: Some(source.to_owned()),
+        is_replica: true,
+        ..server(&["shop"])
+    }
+}
+
+#[test]
+fn the_source_of_a_replicating_pair_becomes_primary() {
+    let mut nodes = nodes(2);
+    for source in ["web1", "192.0.2.11"] {
+        nodes[1].server = Some(replica(source));
+        assert_eq!(outcome(&spec(2), &nodes), "web1 -> web2");
+    }
+    // An interrupted run has stopped it, so nothing shows that it is a replica.
+    nodes[1].server = Some(Installed {
+        running: false,
+        ..server(&["shop"])
+    });
+    assert_eq!(outcome(&resumed(&[1, 2]), &nodes), "web1 -> web2 (aside)");
+    for other in [
+        Installed {
+            schemas: vec!["blog".to_owned()],
+            ..replica("web1")
+        },
+        replica("db.example.net"),
+    ] {
+        nodes[1].server = Some(other);
+        assert_refused(&spec(2), &nodes, "Several nodes have data");
+    }
+}
+
+#[test]
+fn in_a_master_master_pair_the_holder_of_the_virtual_ip_becomes_primary() {
+    let mut nodes = nodes(2);
+    (nodes[0].server, nodes[1].server) = (Some(replica("web2")), Some(replica("web1")));
+    assert_refused(&spec(2), &nodes, "Several nodes have data");
+    nodes[1].addresses.push(net(100, 32));
+    for is_replica in [true, false] {
+        edit(&mut nodes[1]).is_replica = is_replica;
+        assert_eq!(outcome(&spec(2), &nodes), "web2 -> web1 (aside)");
+    }
+}
+
+#[test]
+fn a_node_keeps_its_id_and_stays_a_member_until_it_is_removed() {
+    let ids = |spec: &ClusterSpec, nodes: &[NodeFacts]| {
+        Vec::from_iter(
+            Layout::new(spec, nodes, false)
+                .unwrap()
+                .members
+                .iter()
+                .map(|member| member.id),
+        )
+    };
+    let (mut spec, mut nodes) = (running("web2", &[1, 2]), nodes(2));
+    assert_refused(&running("web2", &[5, 2]), &nodes, "baton remove web5");
+    assert_eq!(ids(&running("web2", &[2]), &nodes), [3, 2]);
+    spec.nodes.reverse();
+    nodes.reverse();
+    assert_eq!(ids(&spec, &nodes), [2, 1]);
+}
+
+#[test]
+fn whoever_reaches_the_server_today_reaches_the_virtual_ip() {
+    let (spec, mut nodes) = (spec(2), nodes(2));
+    assert_eq!(Layout::new(&spec, &nodes, false).unwrap().firewall, None);
+    settings(&mut nodes[0]).bound = Some(vec![ip(11)]);
+    nodes[0].connected_clients = vec![[198, 51, 100, 7].into()];
+    let rules = Layout::new(&spec, &nodes, false).unwrap().firewall.unwrap().rules();
+    assert_eq!(
+        firewall::clients(&rules),
+        [Clients::From(net(0, 24)), Clients::To(ip(11)), Clients::To(ip(100))]
+    );
+    nodes[1].connected_clients = nodes[0].connected_clients.clone();
+    assert_refused(&spec, &nodes, "web2: 198.51.100.7 is connected");
+}
+
+#[test]
+fn sbd_starts_and_stops_only_with_the_cluster() {
+    for (sbd, watchdog, in_cluster, is_refused) in [
+        (Sbd::Enable, Watchdog::Missing, false, true),
+        (Sbd::Enable, Watchdog::Idle, false, false),
+        (Sbd::Enable, Watchdog::Idle, true, true),
+        (Sbd::AlreadyEnabled, Watchdog::Armed, true, false),
+        (Sbd::Off, Watchdog::Armed, false, true),
+    ] {
+        let (spec, mut nodes) = (
+            ClusterSpec {
+                sbd,
+                ..running("web1", &[1, 2])
+            },
+            nodes(2),
+        );
+        nodes
+            .iter_mut()
+            .for_each(|node| (node.watchdog, node.in_cluster) = (watchdog, in_cluster));
+        assert_eq!(
+            Layout::new(&spec, &nodes, false).is_err(),
+            is_refused,
+            "{sbd:?} {watchdog:?} {in_cluster}"
+        );
+    }
+}

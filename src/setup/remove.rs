@@ -1,0 +1,207 @@
+//! `baton remove NODE` and `baton remove --all`.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+
+use super::apply::executor::Executor;
+use super::facts::node::{NodeFacts, Query, corosync_conf};
+use super::options::{own_members, vips};
+use super::plan::access::node_addresses;
+use super::plan::checks::LEAVE_BY_HAND;
+use super::plan::removal::{Leaver, Removal};
+use super::plan::step::{Plan, Step};
+use super::session::{self, Session};
+use super::task::Task;
+use crate::context::ClusterContext;
+use crate::error::{Error, Result};
+use crate::health::Health;
+use crate::health::problems::Problem;
+use crate::output;
+use crate::platform::firewall::{self, Firewall};
+use crate::platform::{sbd, systemd};
+
+pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
+    let is_online = check_removable(context, node)?;
+    let remaining = Vec::from_iter(own_members()?.into_keys().filter(|name| name != node));
+    let session = open(
+        context,
+        &[&remaining[..], is_online.then(|| node.to_owned()).as_slice()].concat(),
+    )?;
+    let vip = vips(context)
+        .first()
+        .map_or(Ipv4Addr::LOCALHOST.into(), |vip| vip.addr());
+    let mut facts = session.facts(&Query {
+        nodes: remaining.clone(),
+        vip,
+        fence_agents: Vec::new(),
+    })?;
+    let removal = removal(context, &facts)?;
+    facts.retain(|other| other.node != node);
+    let mut firewalls = Vec::new();
+    for other in &facts {
+        if let Some(clients) = other.allowed_clients.clone() {
+            firewalls.push((
+                other.node.clone(),
+                Firewall {
+                    nodes: node_addresses(&facts, vip),
+                    clients,
+                },
+            ));
+        }
+    }
+    let mut notes = vec![format!(
+        "{node}'s data directory still holds the replication password. To change it, see docs/security.md."
+    )];
+    let state = if !is_online {
+        notes.push(format!(
+            "{node} is offline. If it boots again, run there first: {LEAVE_BY_HAND}"
+        ));
+        Leaver::Offline
+    } else if has_incomplete_data(context, &session, node)? {
+        notes.push(format!(
+            "The data of {node} is incomplete, so its database service stays blocked. After restoring the data, delete {} \
+             there, and run `systemctl daemon-reload`.",
+            systemd::drop_in(removal.product.unit())
+        ));
+        Leaver::Incomplete
+    } else {
+        Leaver::Online
+    };
+    let done = format!("{node} was removed. Remaining nodes: {}.", remaining.join(", "));
+    confirm_and_apply(&session, removal.one_node(node, state, &firewalls), &notes, yes, &done)
+}
+
+/// Whether the node is online.
+fn check_removable(context: &ClusterContext, node: &str) -> Result<bool> {
+    let members = own_members()?;
+    // After an interrupted command, the node may be in only one of the two lists.
+    let mut nodes = context.configuration.nodes();
+    nodes.extend(members.keys().cloned());
+    nodes.sort();
+    nodes.dedup();
+    // For a moment, the vote of the removed node is still expected.
+    let voters = members
+        .keys()
+        .filter(|name| *name != node && context.is_ready(name))
+        .count();
+    let status = context.status()?.node(node);
+    let problem = if !nodes.iter().any(|name| name == node) {
+        format!("there is no node {node}; the nodes are {}", nodes.join(", "))
+    } else if node == context.own_name {
+        format!("run this command on a node that stays, not on {node}")
+    } else if context.has_watchdogs() && (voters < sbd::MIN_NODES || voters * 2 <= nodes.len()) {
+        "this cluster uses SBD, and too few nodes would remain for a majority: start or `baton add` another node first, or \
+         use `baton remove --all`"
+            .to_owned()
+    } else if status.is_some_and(|node| node.unclean) {
+        format!(
+            "{node} is unreachable, and may still be running. Make sure that it is off, then: baton confirm-off {node}"
+        )
+    } else {
+        return Ok(status.is_some_and(|node| node.online));
+    };
+    Err(Error::State(problem))
+}
+
+pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Health> {
+    let members = Vec::from_iter(own_members()?.into_keys());
+    let session = open(context, &members)?;
+    let local = &session.local;
+    match context.primary() {
+        Some(primary) if primary == *local => {}
+        Some(primary) => return Err(Error::State(format!("run this command on the primary, {primary}"))),
+        None => return Err(Error::State("the cluster has no primary: baton status".to_owned())),
+    }
+    for node in &members {
+        if has_incomplete_data(context, &session, node)? {
+            let fix = format!("Run `baton rebuild {node}` or `baton remove {node}` first");
+            output::say_wrapped(
+                "",
+                &format!("The data of {node} is incomplete. {fix}. Nothing was changed."),
+            );
+            return Ok(Health::Degraded);
+        }
+    }
+    let vips = vips(context);
+    let mut notes = vec![format!(
+        "There is no automatic failover afterwards. Add the virtual IP to the network configuration of {local}."
+    )];
+    let addresses = context.addresses();
+    for other in context.configuration.resources() {
+        let is_vip = addresses.iter().any(|address| address.id == other.id);
+        if other.id != context.resource.id && !is_vip && !other.agent.starts_with("stonith:") {
+            notes.push(format!("The resource {} ({}) is stopped too.", other.id, other.agent));
+        }
+    }
+    if Path::new(firewall::RULES).exists() {
+        notes.push(format!(
+            "{} keeps restricting port 3306: see {}.",
+            firewall::UNIT,
+            firewall::RULES
+        ));
+    }
+    let vip = Ipv4Addr::LOCALHOST.into();
+    let facts = session.facts(&Query {
+        nodes: Vec::new(),
+        vip,
+        fence_agents: Vec::new(),
+    })?;
+    let steps = removal(context, &facts)?.whole_cluster(&vips, context.has_watchdogs());
+    confirm_and_apply(
+        &session,
+        steps,
+        &notes,
+        yes,
+        &format!("{local} now runs the database without a cluster."),
+    )
+}
+
+fn open(context: &mut ClusterContext, nodes: &[String]) -> Result<Session> {
+    let session = Session::open(nodes, &context.own_name).map_err(|problems| {
+        problems.iter().for_each(Problem::print);
+        Error::State("nothing was changed: fix these errors and rerun the command".to_owned())
+    })?;
+    context.refresh()?;
+    Ok(session)
+}
+
+fn removal<'a>(context: &'a ClusterContext, facts: &[NodeFacts]) -> Result<Removal<'a>> {
+    let database_nodes = context.nodes();
+    let server = facts
+        .iter()
+        .find_map(|node| node.server.as_ref().filter(|_| database_nodes.contains(&node.node)));
+    let server = server.ok_or_else(|| Error::State("no node has a database server installed".to_owned()))?;
+    Ok(Removal {
+        local: &context.own_name,
+        conf: corosync_conf()?,
+        product: server.product,
+        database_nodes,
+    })
+}
+
+fn has_incomplete_data(context: &ClusterContext, session: &Session, node: &str) -> Result<bool> {
+    Ok(context.nodes().iter().any(|name| name == node)
+        && !session::query::<bool>(session.node(node)?, &Task::HasCompleteData)?)
+}
+
+fn confirm_and_apply(session: &Session, steps: Vec<Step>, notes: &[String], yes: bool, done: &str) -> Result<Health> {
+    let plan = &Plan {
+        steps,
+        roll_back_first: Vec::new(),
+    };
+    let executor = Executor {
+        session,
+        plan,
+        devices: &[],
+        assume_yes: yes,
+    };
+    executor.print_plan(notes);
+    if !output::confirm("Continue?", yes)? {
+        return Ok(Health::Degraded);
+    }
+    let health = executor.run()?;
+    if health == Health::Fine {
+        output::say(done);
+    }
+    Ok(health)
+}

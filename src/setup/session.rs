@@ -1,0 +1,167 @@
+//! The connections of one setup command to its nodes, under the lock that excludes other such commands.
+
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+
+use super::facts::node::{NodeFacts, Query};
+use super::facts::ports::{self, PortProbe};
+use super::spec::ClusterSpec;
+use super::task::{self, COMMAND_LOCK, Task};
+use crate::cluster::corosync::Member;
+use crate::error::{Error, Result};
+use crate::health::problems::Problem;
+use crate::output;
+use crate::remote::{self, Node, join};
+use crate::sys::deadline::Deadline;
+use crate::sys::files::Lock;
+use crate::sys::parallel::at_once;
+use crate::sys::{clock, resolve};
+
+const QUERY_LIMIT: Duration = Duration::from_secs(60);
+/// Long enough for package downloads, and for a server's shutdown.
+const CHANGE_LIMIT: Duration = Duration::from_secs(3600);
+/// The nodes do not start probing at the same moment, so a failed short probe is repeated for longer.
+const PROBE_DURATIONS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(10)];
+
+pub(crate) struct Session {
+    pub(crate) local: String,
+    pub(crate) nodes: Vec<Node>,
+    _lock: Lock,
+}
+
+pub(crate) enum Failure {
+    /// The node reported that its task failed.
+    Reported(String),
+    /// The connection was lost, so the task may still be running, or may have succeeded.
+    Unknown(String),
+}
+
+impl From<Failure> for Error {
+    fn from((Failure::Reported(message) | Failure::Unknown(message)): Failure) -> Error {
+        Error::State(message)
+    }
+}
+
+impl Session {
+    /// Connects to these nodes, and waits for any task that an interrupted command has left running.
+    pub(crate) fn open(names: &[String], local: &str) -> std::result::Result<Session, Vec<Problem>> {
+        let failed = |error: Error| vec![Problem::everywhere(error.to_string(), None)];
+        let busy = |node: &str| {
+            let problem = "another `baton setup`, `add` or `remove` is running there: let it finish, or stop it";
+            vec![Problem::on(
+                node,
+                problem,
+                Some(format!("pgrep -a baton     # on {node}")),
+            )]
+        };
+        let lock = task::try_lock(COMMAND_LOCK)
+            .map_err(failed)?
+            .ok_or_else(|| busy(local))?;
+        let session = Session {
+            local: local.to_owned(),
+            nodes: connect(names, local)?,
+            _lock: lock,
+        };
+        for node in &session.nodes {
+            if node.name != local && query(node, &Task::IsCommandRunning).map_err(failed)? {
+                return Err(busy(&node.name));
+            }
+            await_idle(node).map_err(failed)?;
+        }
+        Ok(session)
+    }
+
+    pub(crate) fn node(&self, name: &str) -> Result<&Node> {
+        let node = self.nodes.iter().find(|node| node.name == name);
+        node.ok_or_else(|| Error::State(format!("{name} is not one of the nodes")))
+    }
+
+    pub(crate) fn facts(&self, asked: &Query) -> Result<Vec<NodeFacts>> {
+        let gather = |node: &Node| {
+            let before = clock::unix_millis();
+            let mut facts: NodeFacts = query(node, &Task::Facts(asked.clone()))?;
+            // The node read its clock at some point during the call.
+            let reading = i128::from(facts.unix_millis);
+            let offset = (before - reading).max(reading - clock::unix_millis());
+            facts.clock_offset_ms = u64::try_from(offset).unwrap_or(0);
+            facts.node.clone_from(&node.name);
+            Ok(facts)
+        };
+        at_once(&self.nodes, gather).into_iter().collect()
+    }
+
+    pub(crate) fn blocked_ports(&self, spec: &ClusterSpec, members: &[Member]) -> Result<Vec<Problem>> {
+        let mut problems = Vec::new();
+        for duration in PROBE_DURATIONS {
+            let reports = at_once(members, |member| {
+                query(
+                    self.node(&member.name)?,
+                    &Task::ProbePorts(PortProbe::new(spec, member, members, duration)),
+                )
+            });
+            problems = ports::blocked(members, &reports.into_iter().collect::<Result<Vec<_>>>()?);
+            if problems.is_empty() {
+                break;
+            }
+        }
+        Ok(problems)
+    }
+}
+
+pub(crate) fn query<T: DeserializeOwned>(node: &Node, task: &Task) -> Result<T> {
+    Ok(send(node, task, QUERY_LIMIT)?)
+}
+
+pub(crate) fn change(node: &Node, task: &Task) -> std::result::Result<(), Failure> {
+    send(node, task, CHANGE_LIMIT)
+}
+
+fn send<T: DeserializeOwned>(node: &Node, task: &Task, limit: Duration) -> std::result::Result<T, Failure> {
+    let answer = output::shown(task).and_then(|json| node.query(&[task::COMMAND], json, limit));
+    let answer: std::result::Result<T, String> =
+        answer.map_err(|error| Failure::Unknown(format!("{}: {error}", node.name)))?;
+    answer.map_err(|message| Failure::Reported(format!("{}: {message}", node.name)))
+}
+
+fn await_idle(node: &Node) -> Result<()> {
+    let is_idle = || query(node, &Task::IsTaskRunning).map(|is_running: bool| (!is_running).then_some(()));
+    if is_idle()?.is_none() {
+        let waiting_for = format!("a step of an interrupted command to finish on {}", node.name);
+        output::say(&format!("Waiting for {waiting_for}."));
+        Deadline::after(CHANGE_LIMIT).poll(&waiting_for, Duration::from_secs(1), is_idle)?;
+    }
+    Ok(())
+}
+
+/// Offers `baton join` for the nodes that SSH cannot reach.
+fn connect(names: &[String], local: &str) -> std::result::Result<Vec<Node>, Vec<Problem>> {
+    loop {
+        let (mut nodes, mut unreachable, mut problems) = (Vec::new(), Vec::new(), Vec::new());
+        let attempts = at_once(names, |name| match name == local {
+            true => Ok(Node::local(name)),
+            false => Node::connect(name)?.with_own_binary(),
+        });
+        for (name, attempt) in names.iter().zip(attempts) {
+            match attempt.map_err(|error| error.to_string()) {
+                Ok(node) => nodes.push(node),
+                Err(error) => {
+                    let problem = format!("{error}. Add --join {name} to work without SSH, or fix it:");
+                    problems.push(Problem::on(name, problem, Some(remote::hint(name, &error))));
+                    unreachable.push(name.clone());
+                }
+            }
+        }
+        if problems.is_empty() {
+            return Ok(nodes);
+        }
+        // A mistyped node would never join, and a script would wait in vain, with tokens in its log.
+        let exists = |name: &String| resolve::addresses(name, 0, Deadline::after(QUERY_LIMIT)).is_ok();
+        if !std::io::stdout().is_terminal() || !unreachable.iter().all(exists) {
+            return Err(problems);
+        }
+        problems.iter().for_each(Problem::print);
+        join::invite(&unreachable).map_err(|error| vec![Problem::everywhere(error.to_string(), None)])?;
+    }
+}

@@ -1,0 +1,127 @@
+//! The cluster that a command is to produce.
+
+use std::collections::BTreeMap;
+
+use ipnet::IpNet;
+
+use super::fence::FenceDevice;
+use crate::cluster::configuration::Resource;
+use crate::cluster::crm::Pairs;
+
+pub(crate) const PASSWORD_FILE: &str = "/etc/baton/replication.password";
+/// Not `replica`: a server may have that user already, with a more specific host or a password that others depend on.
+pub(crate) const REPLICATION_USER: &str = "baton_replica";
+pub(crate) const VIP_RESOURCE: &str = "db-ip";
+
+#[derive(Debug, Clone)]
+pub(crate) enum Mode {
+    /// Standalone or replicating servers become a new cluster.
+    Create,
+    /// baton's agent replaces another one in a running cluster. Corosync, the virtual IP and the constraints are kept.
+    Adopt {
+        resource: Box<Resource>,
+        /// The old agent's parameters that still apply.
+        kept: Pairs,
+    },
+    /// `--adopt` is rerun after baton's agent has taken over.
+    FinishAdoption {
+        primary: String,
+    },
+    /// `baton setup` is rerun on its own cluster, to resume or to change options.
+    Reconfigure {
+        primary: String,
+        /// The current virtual IP, if it is to be replaced.
+        old_vip: Option<String>,
+    },
+    Add {
+        primary: String,
+        node: String,
+    },
+}
+
+impl Mode {
+    /// The current primary, if baton's agent runs the database already.
+    pub(crate) fn primary(&self) -> Option<&str> {
+        match self {
+            Mode::Create | Mode::Adopt { .. } => None,
+            Mode::FinishAdoption { primary } | Mode::Reconfigure { primary, .. } | Mode::Add { primary, .. } => {
+                Some(primary)
+            }
+        }
+    }
+
+    pub(crate) fn is_adoption(&self) -> bool {
+        matches!(self, Mode::Adopt { .. } | Mode::FinishAdoption { .. })
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sbd {
+    Off,
+    Enable,
+    AlreadyEnabled,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct ClusterSpec {
+    pub(crate) mode: Mode,
+    /// All nodes; the witness comes last.
+    pub(crate) nodes: Vec<String>,
+    /// A node that votes, but runs no database.
+    pub(crate) witness: Option<String>,
+    /// The IDs of the nodes that are members already.
+    pub(crate) node_ids: BTreeMap<String, usize>,
+    pub(crate) vip: IpNet,
+    pub(crate) data_from: Option<String>,
+    /// Who may connect to the database besides the nodes; empty: whoever can today.
+    pub(crate) clients: Vec<IpNet>,
+    /// The fence devices to add.
+    pub(crate) devices: Vec<FenceDevice>,
+    pub(crate) sbd: Sbd,
+    /// Fencing has been decided before this command.
+    pub(crate) has_fencing: bool,
+    /// Nodes that get a copy delete their current data instead of keeping it.
+    pub(crate) discard_old: bool,
+}
+
+impl ClusterSpec {
+    pub(crate) fn is_member(&self, node: &str) -> bool {
+        self.node_ids.contains_key(node)
+    }
+
+    pub(crate) fn is_witness(&self, node: &str) -> bool {
+        self.witness.as_deref() == Some(node)
+    }
+
+    pub(crate) fn database_nodes(&self) -> &[String] {
+        &self.nodes[..self.nodes.len() - usize::from(self.witness.is_some())]
+    }
+
+    pub(crate) fn uses_sbd(&self) -> bool {
+        self.sbd != Sbd::Off
+    }
+
+    /// Whether this command provides a way to fence a node without an administrator.
+    pub(crate) fn fences_automatically(&self) -> bool {
+        self.uses_sbd() || self.devices.iter().any(|device| !device.is_manual())
+    }
+}
+
+/// The database resource of a new cluster, with the parameters that are needed to inspect a server.
+pub(crate) fn default_resource() -> Resource {
+    let parameters = [
+        ("replication_user", REPLICATION_USER),
+        ("replication_password_file", PASSWORD_FILE),
+    ];
+    Resource {
+        id: "db".to_owned(),
+        top: "db-clone".to_owned(),
+        parameters: BTreeMap::from(parameters.map(|(name, value)| (name.to_owned(), value.to_owned()))),
+        ..Resource::default()
+    }
+}
+
+/// The ID of the constraint that keeps the database off a node.
+pub(crate) fn ban_id(node: &str) -> String {
+    format!("db-not-on-{node}")
+}

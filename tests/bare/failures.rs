@@ -1,0 +1,181 @@
+//! `baton setup` fails, or is interrupted.
+
+use super::*;
+
+/// A configuration of Pacemaker that was changed more often than a new one will be. The packages were removed since.
+const OLD_CLUSTER: &str = r#"
+    DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends pacemaker pacemaker-cli-utils >/dev/null
+    systemctl start pacemaker
+    until crm_attribute --name old --update yes; do sleep 0.5; done
+    cibadmin --modify --xml-text '<cib admin_epoch="7"/>'
+    systemctl stop pacemaker corosync
+    rm /etc/corosync/corosync.conf"#;
+
+/// An account for replicas that wins over one for all hosts, and data from before MariaDB made one for its own backups.
+const OLD_ACCOUNTS: &str =
+    "mariadb --execute \"CREATE USER replica@'10.97.0.%' IDENTIFIED BY 'other'; DROP USER mysql@localhost\"";
+
+#[test]
+#[ignore = "two minutes"]
+fn what_is_old_or_mistyped_stops_nobody() {
+    let nodes = Nodes::start(2, "trixie");
+    nodes.start_client();
+    nodes.sh("n1", OLD_ACCOUNTS).expect(0);
+    nodes.sh("n2", OLD_CLUSTER).expect(0);
+    let servers = || ["n1", "n2"].map(|node| nodes.sh(node, "pgrep -x mariadbd").expect(0).stdout);
+    let before = servers();
+    let mistyped = setup(2).replace("backend=", "usrname=x backend=");
+    let told = nodes.type_there(&format!("{mistyped}; [ $? = 2 ]"));
+    assert!(told.contains(r#"parameter "usrname" is not known"#), "{told}");
+    assert_eq!(servers(), before, "a server was stopped for nothing");
+    nodes.type_there(&setup(2));
+    let old = nodes.sh("n1", "crm_attribute --name old --query --quiet").stdout;
+    assert_eq!(old, "", "the old configuration came back");
+    nodes.wait_for_writes();
+}
+
+/// An agent whose server does not start, in the place of ours.
+pub(super) const BROKEN: &str = r#"
+    mkdir -p /usr/lib/ocf/resource.d/baton
+    cd /usr/lib/ocf/resource.d/baton
+    printf '#!/bin/sh\n[ "$1" != start ] || exit 1\nexec /usr/sbin/baton mysql "$@"\n' >mysql
+    chmod 755 mysql"#;
+pub(super) const FIXED: &str = "rm /usr/lib/ocf/resource.d/baton/mysql";
+
+/// The cutover fails, and every node ends up as it was. n2 is a replica of n1.
+pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str) {
+    let state = format!(
+        "find /etc/mysql /etc/baton /etc/systemd/system/m*.d -type f | sort | xargs sha256sum; systemctl is-enabled {client}
+        {client} --execute 'SELECT @@server_id, @@read_only, @@sync_binlog'; pgrep 'corosync|pacemakerd'"
+    );
+    let states = || ["n1", "n2"].map(|node| nodes.sh(node, &state).stdout);
+    let before = states();
+    nodes.sh("n1", BROKEN).expect(0);
+    let told = nodes.type_there(&format!("{setup}; [ $? = 2 ]"));
+    assert!(
+        told.contains("did not start under Pacemaker") && told.contains("All nodes were rolled back"),
+        "{told}"
+    );
+    assert_eq!(states(), before);
+    nodes.wait_for_writes();
+    let replicated = format!("SELECT MAX(id) >= {} FROM shop.orders", nodes.confirmed());
+    nodes.until("n2", &format!("{client} --execute '{replicated}' | grep -x 1"));
+    nodes.sh("n1", FIXED).expect(0);
+}
+
+/// Starts a command on a terminal of n1, and waits until it has printed these words. `input` is a redirection.
+pub(super) fn begin_until(nodes: &Nodes, command: &str, input: &str, words: &str) {
+    nodes.type_there(&format!(
+        r#": >/tmp/told
+        {{ script --quiet --return --command "exec env --default-signal {command}" /dev/null {input}; echo "\nended with $?"; }} >/tmp/told 2>&1 &
+        until grep --quiet '{words}' /tmp/told; do kill -0 $! || {{ cat /tmp/told; exit 1; }}; sleep 0.05; done"#
+    ));
+}
+
+/// Waits for the end of that command; what it has said.
+pub(super) fn end(nodes: &Nodes) -> String {
+    nodes.until("n1", "grep '^ended with' /tmp/told");
+    nodes.type_there("cat /tmp/told")
+}
+
+#[test]
+#[ignore = "a minute"]
+fn a_machine_without_ssh_joins() {
+    let nodes = Nodes::start(2, "trixie");
+    nodes.start_client();
+    nodes.bring_program("n2");
+    nodes.sh("n2", "rm /root/.ssh/authorized_keys").expect(0);
+    begin_until(&nodes, &setup(2), "", "Waiting for");
+    let join = nodes.type_there("grep --only-matching 'echo.*baton join n1' /tmp/told");
+    for (node, typed, why) in [
+        ("n2", join.replace(" |", "0 |"), "this token is mistyped"),
+        (
+            "n2",
+            format!("echo {}-0 | baton join n1", "0".repeat(64)),
+            "did not issue this token",
+        ),
+        ("n1", join.clone(), "this token is for n2"),
+    ] {
+        let refused = nodes.sh(node, &typed).expect(3);
+        assert!(refused.stderr.contains(why), "{refused:#?}");
+    }
+    nodes.sh("n2", &format!("({join}) >/tmp/told 2>&1 &")).expect(0);
+    let told = end(&nodes);
+    eprintln!("{told}{}", nodes.sh("n2", "cat /tmp/told").stdout);
+    assert!(told.ends_with("ended with 0\n"));
+    a_failover_loses_nothing(&nodes, "mariadb");
+}
+
+/// Whatever ends the command, the shop is served, and the same command goes on.
+#[test]
+#[ignore = "three minutes"]
+fn it_is_interrupted_at_each_step_and_repeated() {
+    let nodes = Nodes::start(2, "trixie");
+    nodes.start_client();
+    let signal = |name: &str| drop(nodes.type_there(&format!("pkill -{name} --full '^baton setup'")));
+    let ctrl_c = || signal("INT");
+    let kill = || signal("KILL");
+    let lose_ssh = || nodes.until("n1", "pkill -KILL --exact ssh");
+    let reboot = || {
+        lab(&["poweroff", "n2"]);
+        // It may have noticed by itself.
+        nodes.sh("n1", "pkill -INT --full '^baton setup'");
+        lab(&["poweron", "n2"]);
+        nodes.until("n1", "ssh n2 crm_mon --one-shot | grep 'with quorum'");
+    };
+    let steps: [(&str, &dyn Fn()); 7] = [
+        ("] Install packages", &lose_ssh),
+        ("] Install packages", &kill),
+        ("] Check the cluster", &ctrl_c),
+        ("] Check the cluster", &reboot),
+        ("] Restart MariaDB", &|| {
+            nodes.until("n1", "! systemctl is-active mariadb");
+            kill();
+        }),
+        ("The data on n2 will be replaced", &lose_ssh),
+        ("The data on n2 will be replaced", &reboot),
+    ];
+    for (words, interrupt) in steps {
+        begin_until(&nodes, &setup(2), "", words);
+        interrupt();
+        eprintln!("{}", end(&nodes));
+        nodes.wait_for_writes();
+    }
+    nodes.type_there(&setup(2));
+    a_failover_loses_nothing(&nodes, "mariadb");
+}
+
+/// The machine with the data, on which the command runs, too.
+#[test]
+#[ignore = "three minutes"]
+fn the_primary_loses_its_power_at_each_step() {
+    let nodes = Nodes::start(2, "trixie");
+    nodes.type_there("mariadb --execute 'CREATE DATABASE log; CREATE TABLE log.boots (id SERIAL)'");
+    let steps = [
+        ("] Install packages", "pgrep -x dpkg"),
+        ("] Check the cluster", "true"),
+        ("] Restart MariaDB", "! systemctl is-active mariadb"),
+        ("] Restart MariaDB", "crm_resource --list | grep db-clone"),
+        ("The data on n2 will be replaced", "true"),
+    ];
+    for (words, condition) in steps {
+        begin_until(&nodes, &setup(2), "", words);
+        nodes.until("n1", condition);
+        lab(&["poweroff", "n1"]);
+        lab(&["poweron", "n1"]);
+        eprintln!("off after: {words}, {condition}");
+        // Where the cluster has the database, it has to see to this machine first.
+        nodes.until(
+            "n1",
+            "{ ! grep -q db-clone /var/lib/pacemaker/cib/cib.xml || baton status | grep 'n1 is primary'; } &&
+            mariadb --execute 'SELECT @@read_only' | grep -xE '0|OFF'",
+        );
+        nodes.type_there("mariadb --execute 'INSERT INTO log.boots VALUES ()'");
+    }
+    nodes.type_there(&setup(2));
+    nodes
+        .sh("n2", "mariadb --execute 'SELECT COUNT(*) FROM log.boots' | grep -x 5")
+        .expect(0);
+    nodes.start_client();
+    a_failover_loses_nothing(&nodes, "mariadb");
+}
