@@ -13,11 +13,15 @@ use crate::output::{self, Colour};
 
 /// What `--json` prints for each node.
 #[derive(Debug, Serialize)]
-struct Explanation {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Explanation {
+    /// Node name.
     node: String,
+    /// The same values as `.nodes[].role` of `baton status`.
     role: &'static str,
+    /// The explanation for people; the wording may change.
     sentences: Vec<String>,
-    /// Commands, the best one first.
+    /// Suggested commands, best first.
     next: Vec<String>,
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 /// The state of a cluster or the result of a command. The values are the exit codes of a monitoring plugin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Health {
     /// Healthy, or the command succeeded.

@@ -10,11 +10,13 @@ use crate::output;
 use crate::sys::process;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Problem {
-    /// The node, where it concerns one.
+    /// The affected node; null for the whole cluster.
     pub(crate) node: Option<String>,
+    /// Description for people; the wording may change.
     pub(crate) problem: String,
-    /// The command that mends it, or says more.
+    /// A command that fixes the problem or shows details.
     pub(crate) next: Option<String>,
 }
 

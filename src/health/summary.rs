@@ -11,30 +11,44 @@ use crate::sys::clock;
 
 /// What `--json` prints. Fields may be added, none is renamed or removed.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Summary {
+    /// Pacemaker resource ID of the database.
     pub(crate) resource: String,
+    /// Overall health, matching the exit code.
     pub(crate) state: Health,
+    /// The primary node; null if there is none.
     pub(crate) primary: Option<String>,
-    /// Whether the primary could be lost now without losing anything that a client was told.
+    /// Whether the primary could fail now without losing a committed transaction.
     pub(crate) failover_safe: bool,
-    /// Seconds without writes if the primary's server crashed now; none without a successor, or if that is unknown.
+    /// Estimated seconds without writes if the primary's server crashed now; null if unknown or without a successor.
     pub(crate) failover_seconds: Option<u64>,
     /// The line about that.
     #[serde(skip)]
     pub(crate) estimate: Option<String>,
-    /// What the first two lines say.
+    /// The first two lines of the text output.
     pub(crate) summary: Vec<String>,
+    /// One entry for each database node.
     pub(crate) nodes: Vec<Row>,
+    /// Current problems, most important first.
     pub(crate) problems: Vec<Problem>,
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Row {
+    /// Node name.
     pub(crate) node: String,
+    /// One of `primary`, `replica`, `waits`, `quarantined`, `writable`, `no answer`, `paused` (in standby), `joins`,
+    /// `off` or `lost`; see [node states](concepts.md#node-states).
     pub(crate) role: &'static str,
+    /// Whether this replica sends semi-sync acknowledgements.
     pub(crate) acknowledges: bool,
+    /// Replication lag in seconds; null for the primary or if unknown.
     pub(crate) seconds_behind: Option<u64>,
+    /// Transactions behind the primary; null for the primary or if unknown.
     pub(crate) transactions_behind: Option<u64>,
+    /// Null unless the applier is more than one monitor interval behind.
     pub(crate) backlog: Option<Backlog>,
 }
 

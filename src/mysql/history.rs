@@ -15,15 +15,21 @@ use crate::sys::clock;
 const KEPT: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Promotion {
+    /// Number of the epoch that this promotion started.
     pub(crate) epoch: u64,
+    /// Time of the promotion, in RFC 3339 format (UTC).
     pub(crate) at: String,
+    /// The former primary; null for the first promotion.
     pub(crate) from: Option<String>,
+    /// The new primary.
     pub(crate) to: String,
+    /// Why the primary changed; the wording may change.
     pub(crate) cause: String,
-    /// Whether it was proven that nothing was lost.
+    /// Whether it was proven that no committed transaction was lost.
     pub(crate) proven: bool,
-    /// What happened, each with the milliseconds since the first.
+    /// The timeline: milliseconds since the first phase, and a description.
     #[serde(default)]
     pub(crate) phases: Vec<(u64, String)>,
 }

@@ -7,13 +7,14 @@ use crate::health::problems::Problem;
 use crate::output;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Finding {
-    /// Critical: it makes a failover impossible or unsafe.
+    /// `critical` if a failover is impossible or unsafe, otherwise `degraded`.
     pub(crate) severity: Health,
     /// A command after it is for the node that it names, or for any.
     #[serde(flatten)]
     pub(crate) trouble: Problem,
-    /// The same command word by word, where it is safe at any time: `--fix` runs it.
+    /// The arguments of the command that `--fix` runs; null if no fix is safe at all times.
     pub(crate) fix: Option<Vec<String>>,
 }
 

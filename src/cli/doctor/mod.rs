@@ -62,10 +62,13 @@ pub(super) struct Options {
 
 /// What `--json` prints. Fields may be added, none is renamed or removed.
 #[derive(Debug, Serialize, Deserialize)]
-struct Diagnosis {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Diagnosis {
+    /// The worst severity, or `fine` without findings; matches the exit code.
     state: Health,
+    /// All findings, most severe first.
     findings: Vec<Finding>,
-    /// The nodes that could not be asked what only they can see.
+    /// Nodes that could not be reached for their local checks.
     unseen: Vec<String>,
 }
 

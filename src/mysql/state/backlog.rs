@@ -25,15 +25,19 @@ pub(crate) struct Progress {
 
 /// Published by a replica whose applier is more than one measurement behind. Also part of `baton status --json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Backlog {
+    /// Number of transactions received but not yet applied.
     pub(crate) transactions: u64,
-    /// At the applier's current rate; none if that is unknown.
+    /// Estimated seconds left at the applier's current rate; null if unknown.
     pub(crate) seconds_left: Option<u64>,
+    /// The long transaction that is being applied, if any.
     pub(crate) applying: Option<LongTransaction>,
 }
 
 /// A transaction that takes the applier longer than one measurement.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 pub(crate) struct LongTransaction {
     /// The table with most of its rows, quoted for SQL.
@@ -42,9 +46,11 @@ pub(crate) struct LongTransaction {
     pub(crate) statement: Option<String>,
     /// It updates or deletes rows of a table without a primary key.
     pub(crate) lacks_key: bool,
+    /// Rows changed so far.
     pub(crate) rows_applied: u64,
-    /// Extrapolated from its first rows.
+    /// Total rows, extrapolated from the first ones; null if unknown.
     pub(crate) rows_estimated: Option<u64>,
+    /// Seconds that the applier has spent on it.
     pub(crate) seconds_running: u64,
 }
 
