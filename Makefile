@@ -14,7 +14,7 @@ NOTICES := $(dir $(BINARY))THIRD-PARTY-NOTICES
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
-.PHONY: help build check audit test demo bench soak install stage packages test-versions test-more clean $(BINARY)
+.PHONY: help build check reference audit test demo bench soak install stage packages test-versions test-more clean $(BINARY)
 
 help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -33,6 +33,9 @@ check: ## quick checks without a cluster: format, lints, unit and contract tests
 	rustfmt --check --edition 2024 src/cloud/*.rs src/fence/backend/*.rs src/fence/backend/*/mod.rs
 	cargo clippy --all-targets -- -D warnings
 	cargo test --bins --test contract --test metadata --test tidy
+
+reference: ## regenerate the command, parameter and JSON references in docs/
+	UPDATE=1 cargo test --bins cli::reference
 
 # Advisories need a database from the network: cargo deny check advisories
 audit: ## check the licences, duplicates and sources of dependencies (deny.toml); installs cargo-deny if missing

@@ -4,6 +4,9 @@ mod doctor;
 mod explain;
 mod generate;
 mod history;
+#[cfg(test)]
+#[path = "../../tests/reference/mod.rs"]
+mod reference;
 mod report;
 mod status;
 

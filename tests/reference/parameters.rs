@@ -1,0 +1,83 @@
+//! docs/parameters.md, from `ocf-metadata/*.xml`.
+
+use roxmltree::{Document, Node, ParsingOptions};
+
+use super::{code_list, table};
+
+const INTRODUCTION: &str = "# Parameter reference
+
+The parameters of the [database agent](#ocfbatonmysql), the [virtual IP agent](#ocfbatonfloating-ip) and the
+[fence agent](#fence_baton). To set one, see [maintenance](maintenance.md#change-a-resource-parameter).
+";
+const AGENTS: [(&str, &str); 3] = [
+    ("ocf:baton:mysql", include_str!("../../ocf-metadata/mysql.xml")),
+    (
+        "ocf:baton:floating-ip",
+        include_str!("../../ocf-metadata/floating-ip.xml"),
+    ),
+    ("fence_baton", include_str!("../../ocf-metadata/fence_baton.xml")),
+];
+
+pub(super) fn page() -> String {
+    INTRODUCTION.to_owned() + &AGENTS.map(|(name, xml)| section(name, xml)).concat()
+}
+
+fn section(name: &str, xml: &str) -> String {
+    let options = ParsingOptions {
+        allow_dtd: true,
+        ..ParsingOptions::default()
+    };
+    let document = Document::parse_with_options(xml, options).unwrap();
+    let agent = document.root_element();
+    let all: Vec<Node<'_, '_>> = agent
+        .descendants()
+        .filter(|node| node.has_tag_name("parameter"))
+        .collect();
+    let parameters = all.iter().filter(|parameter| alias_target(**parameter).is_none());
+    let rows: Vec<_> = parameters.map(|parameter| row(*parameter, &all)).collect();
+    let table = table(["Name", "Type", "Default", "Description"], &rows);
+    format!("\n## {name}\n\n{}\n{table}", text(agent, "longdesc").unwrap())
+}
+
+/// The name of the parameter that this one is an alias of. Only fence metadata has an attribute for that.
+fn alias_target<'a>(parameter: Node<'a, '_>) -> Option<&'a str> {
+    let mut siblings = parameter.parent()?.children();
+    match siblings.find(|other| other.attribute("obsoletes") == parameter.attribute("name")) {
+        Some(successor) => successor.attribute("name"),
+        None => text(parameter, "shortdesc")?.strip_prefix("Alias of "),
+    }
+}
+
+fn row(parameter: Node<'_, '_>, all: &[Node<'_, '_>]) -> [String; 4] {
+    let name = parameter.attribute("name");
+    let content = child(parameter, "content").unwrap();
+    let choices = code_list(content.children().filter_map(|option| option.attribute("value")));
+    let kind = match content.attribute("type").unwrap() {
+        "select" => choices,
+        other => other.to_owned(),
+    };
+    let default = match parameter.attribute("required") {
+        Some("1") => "required".to_owned(),
+        _ => code_list(content.attribute("default").filter(|value| !value.is_empty())),
+    };
+
+    let description = text(parameter, "longdesc").or(text(parameter, "shortdesc")).unwrap();
+    let mut description = format!("{}.", description.trim_end_matches('.'));
+    if let Some(flags) = child(parameter, "getopt").and_then(|getopt| getopt.attribute("mixed")) {
+        description += &format!(" Command line: `{flags}`.");
+    }
+    let aliases = all.iter().filter(|other| alias_target(**other) == name);
+    let aliases = code_list(aliases.filter_map(|alias| alias.attribute("name")));
+    if !aliases.is_empty() {
+        description += &format!(" Alias: {aliases}.");
+    }
+    [code_list(name), kind, default, description]
+}
+
+fn child<'a, 'input>(parent: Node<'a, 'input>, tag: &str) -> Option<Node<'a, 'input>> {
+    parent.children().find(|node| node.has_tag_name(tag))
+}
+
+fn text<'a>(parent: Node<'a, '_>, tag: &str) -> Option<&'a str> {
+    child(parent, tag)?.text().map(str::trim)
+}
