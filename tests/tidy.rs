@@ -8,6 +8,8 @@
 
 #[path = "tidy/imports.rs"]
 mod imports;
+#[path = "tidy/manual.rs"]
+mod manual;
 
 use std::path::Path;
 
@@ -293,25 +295,23 @@ fn the_simulation_names_tests_that_exist() {
     }));
 }
 
-/// What `operations.md` explains is still said, word by word.
+/// The messages that `troubleshooting.md` quotes exist in the source.
 #[test]
 fn messages_that_are_explained_exist() {
     let files = files();
     let said: String = files.iter().map(File::shipped).collect();
     // A long text continues on the next line.
     let said: String = said.split("\\\n").map(str::trim_start).collect();
-    let manual = files.iter().find(|file| file.path == "docs/operations.md").unwrap();
-    let (_, table) = manual
-        .text
-        .split_once("## What the agent says, and what to do")
-        .unwrap();
-    let (_, table) = table.split_once("| message |").unwrap();
-    let rows = table.lines().skip(2).take_while(|line| line.starts_with("| "));
+    let manual = files.iter().find(|file| file.path == "docs/troubleshooting.md");
+    let tables = manual.unwrap().text.split("| Message |").skip(1);
+    let rows = tables.flat_map(|table| table.lines().skip(2).take_while(|line| line.starts_with("| ")));
     let messages: Vec<&str> = rows
         .map(|row| row.split(" | ").next().unwrap().trim_start_matches("| "))
         .collect();
     assert!(messages.len() > 20);
-    let parts = messages.iter().flat_map(|message| message.split([':', ',', ';']));
+    let parts = messages
+        .iter()
+        .flat_map(|message| message.split([':', ',', ';', '/', '(', ')']));
     let parts = parts.flat_map(|part| part.split("...")).map(str::trim);
     // Numbers and names stand for others; a server's own words are not ours.
     let is_ours = |part: &&str| part.len() > 12 && !part.contains(" N ") && !part.contains("prepared transactions");
@@ -320,7 +320,7 @@ fn messages_that_are_explained_exist() {
             .filter(is_ours)
             .map(|part| part.trim_end_matches(" N"))
             .filter(|part| !said.contains(part))
-            .map(|part| format!("docs/operations.md: nothing says \"{part}\"")),
+            .map(|part| format!("docs/troubleshooting.md: nothing says \"{part}\"")),
     );
 }
 
