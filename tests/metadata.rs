@@ -148,18 +148,18 @@ fn the_documentation_and_the_labs_have_the_privileges_that_the_tests_run_with() 
     let has = |name: &str, grant: &str| assert!(read(name).contains(grant), "{name} lacks: {grant}");
     for family in support::family::ALL {
         for grant in family.administrator.iter().chain([&family.replication]) {
-            has("docs/operations.md", grant);
+            has("docs/manual-setup.md", grant);
         }
     }
     let granted: usize = support::family::ALL
         .iter()
         .map(|family| family.administrator.len())
         .sum();
-    let listed = read("docs/operations.md");
+    let listed = read("docs/manual-setup.md");
     let listed = listed
         .lines()
         .filter(|line| line.starts_with("GRANT") && line.contains("TO baton@"));
-    assert_eq!(listed.count(), granted, "docs/operations.md lists more");
+    assert_eq!(listed.count(), granted, "docs/manual-setup.md lists more");
     let [mariadb, mysql] = support::family::ALL;
     has("vagrant/provision/mariadb.sh", mariadb.replication);
     has("vagrant/provision/mysql.sh", mysql.replication);

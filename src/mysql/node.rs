@@ -78,7 +78,7 @@ pub(crate) trait ClusterState {
     fn store_epoch(&self, epoch: &Epoch) -> Result<()>;
     /// Whether another node has this epoch in its copy of the configuration, or all other nodes are off.
     fn is_replicated(&self, epoch: &Epoch) -> Result<bool>;
-    /// The epoch whose loss the operator accepted, see docs/operations.md.
+    /// The epoch whose loss the operator accepted, see docs/recovery.md.
     fn accepted_loss(&self) -> Result<Option<u64>>;
 
     /// What the survivors of `epoch` reported before the promotion of its successor.

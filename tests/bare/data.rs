@@ -78,7 +78,7 @@ pub(super) fn check_dry_run(nodes: &Nodes, setup: &str, client: &str) {
     }
 }
 
-/// Reads the table of n2 from a kept directory, the way docs/operations.md describes it.
+/// Reads the table of n2 from a kept directory, the way docs/rebuild.md describes it.
 pub(super) fn check_own_table_is_kept(nodes: &Nodes, client: &str, directory: &str) {
     // MariaDB would spend seconds on generating a certificate.
     let tls = if client == "mariadb" { "--skip-ssl" } else { "" };

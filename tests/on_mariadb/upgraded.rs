@@ -21,7 +21,7 @@ fn a_server_that_cannot_run_events_is_started_and_promoted() {
     lab.await_follows(N1, N2);
     lab.transition().demote(N2).promote(N1).carry_out();
     lab.await_follows(N2, N1);
-    // What docs/operations.md says: on a replica, which has written nothing by it. Some have old data there.
+    // What docs/upgrading.md says: on a replica, which has written nothing by it. Some have old data there.
     std::fs::create_dir_all(lab.server(N2).path("data/.baton/old/shop")).unwrap();
     let socket = lab.server(N2).path("socket");
     shell(

@@ -1,4 +1,4 @@
-//! Agents and replicas as accounts with exactly the privileges that docs/operations.md lists.
+//! Agents and replicas as accounts with exactly the privileges that docs/manual-setup.md lists.
 
 use mysql::prelude::Queryable;
 

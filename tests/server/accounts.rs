@@ -1,4 +1,4 @@
-//! The agent as an account with exactly the privileges that docs/operations.md lists.
+//! The agent as an account with exactly the privileges that docs/manual-setup.md lists.
 
 use mysql::prelude::Queryable;
 

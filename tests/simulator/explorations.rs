@@ -14,7 +14,7 @@ const USUAL: Budget = Budget {
     interruptions: 0,
     epochs: 2,
 };
-/// Some 43,000 are known, and 4,000 of two nodes: an exploration that goes less far proves less than docs/guarantees.md
+/// Some 43,000 are known, and 4,000 of two nodes: an exploration that goes less far proves less than docs/testing.md
 /// says.
 const LEAST_STATES: usize = 40_000;
 const LEAST_STATES_OF_TWO: usize = 3_500;

@@ -22,7 +22,7 @@ pub(crate) struct Family {
     pub(crate) installer: (&'static str, &'static [&'static str], &'static str),
     /// Statements in that file that only this family knows.
     pub(crate) grants: &'static str,
-    /// Exactly what docs/operations.md lists for an `admin_user`, and for the `replication_user`.
+    /// Exactly what docs/manual-setup.md lists for an `admin_user`, and for the `replication_user`.
     pub(crate) administrator: &'static [&'static str],
     pub(crate) replication: &'static str,
     /// A part of the data directory without which no server starts.

@@ -59,7 +59,7 @@ impl Server {
         server
     }
 
-    /// The agent logs in as an account that has what docs/operations.md lists, and no more. The server makes it when it
+    /// The agent logs in as an account that has what docs/manual-setup.md lists, and no more. The server makes it when it
     /// starts, in no binary log.
     pub(crate) fn administered(mut self) -> Server {
         let accounts = self.path("administrator.sql");

@@ -1,6 +1,6 @@
 //! Who may go on when nodes are lost: the votes, and the options that count then.
 //!
-//! docs/operations.md says why each of them is as it is here.
+//! docs/manual-setup.md says why each of them is as it is here.
 
 use super::Seen;
 use super::finding::Finding;

@@ -1,4 +1,4 @@
-//! What an account may do, and what docs/operations.md says that it must be able to do. All server families answer this query.
+//! What an account may do, and what docs/manual-setup.md says that it must be able to do. All server families answer this query.
 
 use super::{Family, Product};
 use crate::error::Result;

@@ -39,7 +39,7 @@ impl Product {
         }
     }
 
-    /// The same settings as docs/operations.md.
+    /// The same settings as docs/manual-setup.md.
     pub(crate) fn settings(self, server_id: usize) -> String {
         let (group, own) = match self.family {
             Family::MariaDb => ("mariadbd", MARIADB),
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn the_settings_are_those_of_the_manual() {
-        let manual = include_str!("../../../docs/operations.md");
+        let manual = include_str!("../../../docs/manual-setup.md");
         let versions = [(Family::MariaDb, Version(11, 8, 6)), (Family::MySql, Version(9, 7, 4))];
         for (family, version) in versions {
             let settings = Product { family, version }.settings(1);

@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn the_manual_and_the_labs_have_the_same_defaults() {
-        let manual = include_str!("../../../docs/operations.md");
+        let manual = include_str!("../../../docs/manual-setup.md");
         let tests = include_str!("../../../tests/support/family.rs");
         let mariadb = include_str!("../../../vagrant/provision/mariadb.sh");
         let mysql = include_str!("../../../vagrant/provision/mysql.sh");

@@ -56,7 +56,7 @@ const APPLIER_BUSY: u16 = 1875;
 const STOP_PATIENCE: Duration = Duration::from_secs(2);
 /// ER_STOP_REPLICA_IO_THREAD_TIMEOUT.
 const RECEIVER_BUSY: u16 = 1876;
-/// Each takes two seconds while the receiver is busy. Together that is more than the replica_net_timeout of docs/operations.md.
+/// Each takes two seconds while the receiver is busy. Together that is more than the replica_net_timeout of docs/manual-setup.md.
 const STOP_ATTEMPTS: usize = 4;
 /// How long the rollback of half a transaction may take, and how often it is checked.
 const ROLLBACK: Duration = Duration::from_secs(2);
