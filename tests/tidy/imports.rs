@@ -58,6 +58,47 @@ fn folder(module: &[String], folders: &BTreeSet<String>) -> Option<String> {
         .or_else(|| module.first().cloned().filter(|first| folders.contains(first)))
 }
 
+/// What is left after removing everything that is not in a cycle and does not import one.
+fn cycles(mut imports: BTreeMap<String, BTreeSet<String>>) -> BTreeMap<String, BTreeSet<String>> {
+    while let Some(free) = imports
+        .iter()
+        .find(|(_, others)| others.iter().all(|other| !imports.contains_key(other)))
+        .map(|(folder, _)| folder.clone())
+    {
+        imports.remove(&free);
+    }
+    imports
+}
+
+#[test]
+fn no_files_of_setup_import_each_other_in_a_circle() {
+    let module = |file: &File| {
+        file.path
+            .trim_start_matches("src/")
+            .trim_end_matches(".rs")
+            .replace("/mod", "")
+    };
+    let mut files = files();
+    files.retain(|file| file.path.starts_with("src/setup/") && !file.shipped().is_empty());
+    let modules: BTreeSet<String> = files.iter().map(module).collect();
+    let mut imports = BTreeMap::new();
+    for file in &files {
+        let innermost = |path: Vec<String>| {
+            let mut prefixes = (1..=path.len()).rev().map(|length| path[..length].join("/"));
+            prefixes.find(|prefix| modules.contains(prefix))
+        };
+        imports.insert(
+            module(file),
+            paths(file).into_iter().filter_map(innermost).collect::<BTreeSet<_>>(),
+        );
+    }
+    assert!(
+        imports["setup/plan/steps"].contains("setup/plan/change"),
+        "{imports:#?}"
+    );
+    assert_eq!(cycles(imports), BTreeMap::new());
+}
+
 #[test]
 fn no_folders_import_each_other_in_a_circle() {
     let files = files();
@@ -76,14 +117,7 @@ fn no_folders_import_each_other_in_a_circle() {
         imports.entry(own.clone()).or_default().extend(others);
     }
     assert!(imports["mysql/agent"].contains("mysql/decide"), "{imports:?}");
-    // Whoever imports nothing that is left is in no circle.
-    while let Some(free) = imports
-        .iter()
-        .find(|(_, others)| others.iter().all(|other| !imports.contains_key(other)))
-        .map(|(folder, _)| folder.clone())
-    {
-        imports.remove(&free);
-    }
+    let mut imports = cycles(imports);
     imports.retain(|folder, _| !ACCEPTED.contains(&folder.as_str()));
     assert!(
         imports.is_empty(),
