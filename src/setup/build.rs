@@ -190,10 +190,16 @@ fn confirm_and_apply(session: &Session, layout: &Layout<'_>, plan: &Plan, option
     if !matches!(spec.mode, Mode::Create) {
         executor.commit()?;
     }
-    match executor.run()? {
-        Health::Fine => report(layout),
-        failed => Ok(failed),
-    }
+    Ok(match executor.run() {
+        Health::Fine => report(layout).unwrap_or_else(|error| {
+            output::say_wrapped(
+                "",
+                &format!("All steps are done, but the status is unknown: {error}. Run `baton status`."),
+            );
+            Health::Critical
+        }),
+        failed => failed,
+    })
 }
 
 fn report(layout: &Layout<'_>) -> Result<Health> {

@@ -174,7 +174,7 @@ impl SetupOptions {
         spec.node_ids = nodes.into_iter().zip(1..).collect();
         spec.data_from = Some(primary);
         let switches = ["stonith-enabled", "fencing-enabled"].map(|name| context.configuration.option(name));
-        spec.has_fencing |= switches.into_iter().flatten().all(is_true);
+        spec.has_fencing = switches.into_iter().flatten().all(is_true);
         Ok(spec)
     }
 }

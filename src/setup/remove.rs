@@ -8,11 +8,11 @@ use super::facts::node::{NodeFacts, Query, corosync_conf};
 use super::options::{own_members, vips};
 use super::plan::access::node_addresses;
 use super::plan::checks::LEAVE_BY_HAND;
-use super::plan::removal::{Leaver, Removal};
+use super::plan::removal::Removal;
 use super::plan::step::{Plan, Step};
 use super::session::{self, Session};
 use super::task::Task;
-use crate::context::ClusterContext;
+use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::problems::Problem;
@@ -50,25 +50,27 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
         }
     }
     let mut notes = vec![format!(
-        "{node}'s data directory still holds the replication password. To change it, see docs/security.md."
+        "{node} keeps the replication password in its data directory, and a copy of the CIB: see docs/security.md."
     )];
-    let state = if !is_online {
+    if !is_online {
         notes.push(format!(
             "{node} is offline. If it boots again, run there first: {LEAVE_BY_HAND}"
         ));
-        Leaver::Offline
     } else if has_incomplete_data(context, &session, node)? {
         notes.push(format!(
             "The data of {node} is incomplete, so its database service stays blocked. After restoring the data, delete {} \
              there, and run `systemctl daemon-reload`.",
             systemd::drop_in(removal.product.unit())
         ));
-        Leaver::Incomplete
-    } else {
-        Leaver::Online
-    };
+    }
     let done = format!("{node} was removed. Remaining nodes: {}.", remaining.join(", "));
-    confirm_and_apply(&session, removal.one_node(node, state, &firewalls), &notes, yes, &done)
+    confirm_and_apply(
+        &session,
+        removal.one_node(node, is_online, &firewalls),
+        &notes,
+        yes,
+        &done,
+    )
 }
 
 /// Whether the node is online.
@@ -107,6 +109,10 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
     let members = Vec::from_iter(own_members()?.into_keys());
     let session = open(context, &members)?;
     let local = &session.local;
+    if database_names(PATIENT).len() > 1 {
+        let message = "this cluster runs several databases: first delete the others with crm or pcs";
+        return Err(Error::State(message.to_owned()));
+    }
     match context.primary() {
         Some(primary) if primary == *local => {}
         Some(primary) => return Err(Error::State(format!("run this command on the primary, {primary}"))),
@@ -173,6 +179,7 @@ fn removal<'a>(context: &'a ClusterContext, facts: &[NodeFacts]) -> Result<Remov
     let server = server.ok_or_else(|| Error::State("no node has a database server installed".to_owned()))?;
     Ok(Removal {
         local: &context.own_name,
+        resource: &context.resource.id,
         conf: corosync_conf()?,
         product: server.product,
         database_nodes,
@@ -199,7 +206,7 @@ fn confirm_and_apply(session: &Session, steps: Vec<Step>, notes: &[String], yes:
     if !output::confirm("Continue?", yes)? {
         return Ok(Health::Degraded);
     }
-    let health = executor.run()?;
+    let health = executor.run();
     if health == Health::Fine {
         output::say(done);
     }

@@ -38,6 +38,8 @@ pub(super) enum Task {
     Apply(Vec<Change>, Phase),
     Commit,
     RollBack,
+    /// What a failed rollback has left to do.
+    Journal,
 }
 
 pub(super) fn try_lock(name: &str) -> Result<Option<Lock>> {
@@ -72,6 +74,7 @@ fn run(task: Task) -> Result<Value> {
         Task::HasCompleteData => Ok(json!(node::has_complete_data()?)),
         Task::Apply(changes, phase) => exclusively(&|| journal::apply(&changes, phase)),
         Task::Commit => exclusively(&journal::commit),
+        Task::Journal => to_json(&journal::read()?),
         Task::RollBack => exclusively(&journal::roll_back),
     }
 }

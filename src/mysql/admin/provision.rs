@@ -128,22 +128,6 @@ pub(crate) fn look(resource: &Resource, own_name: &str) -> Result<Option<Install
     }))
 }
 
-/// Keeps the data of a server that is stopped, beside those that come: in a hidden directory among them.
-///
-/// # Errors
-/// When a server uses them, or its account cannot move them.
-pub(crate) fn keep_data(resource: &Resource, own_name: &str) -> Result<()> {
-    let config = config::of(resource, own_name, ASK)?.1;
-    if daemon::find(&config.datadir)? != Liveness::Absent {
-        let text = format!(
-            "a database server is still running on {}: stop it",
-            config.datadir.display()
-        );
-        return Err(Error::State(text));
-    }
-    files::run(&config, files::KEEP)
-}
-
 /// Has no server start on this node before it has its data. They come with `baton rebuild`.
 ///
 /// # Errors
@@ -270,7 +254,6 @@ fn schemas(datadir: &Path) -> Result<Vec<String>> {
     let mut names: Vec<String> = names
         .filter(|name| !SYSTEM.contains(&name.as_str()) && !name.starts_with(['#', '.']))
         .collect();
-    names.extend(files::is_being_kept(datadir).then(|| "data that is being moved aside".to_owned()));
     names.sort();
     Ok(names)
 }

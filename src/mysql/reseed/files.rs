@@ -23,8 +23,6 @@ const OLD: &str = "old";
 const BEFORE_SETUP: &str = "before-setup-";
 const BEFORE_REBUILD: &str = "before-rebuild-";
 const INTERRUPTED: &str = "interrupted-";
-/// Becomes a `before-setup-` directory once all data has been moved there.
-const BEING_KEPT: &str = "before-setup-unfinished";
 /// While one of these is there, the data directory is not whole: the old data leave it, or the new ones arrive.
 const LEAVING: &str = "leaving";
 const ARRIVING: &str = "arriving";
@@ -49,8 +47,6 @@ pub(crate) const END: &str = "end";
 pub(super) const DISCARD_LOGS: &str = "discard-logs";
 /// Renames the old data to a `before-setup-` directory, which does not block an automatic rebuild.
 pub(super) const ARCHIVE: &str = "archive";
-/// Puts the data where nothing touches them any more, but a person.
-pub(crate) const KEEP: &str = "keep";
 /// Says that new data have to come before a server may start.
 pub(crate) const AWAIT: &str = "await";
 
@@ -81,7 +77,7 @@ pub(crate) fn run(config: &Config, step: &str) -> Result<()> {
 pub(super) fn run_at(config: &Config, step: &str, place: &Path) -> Result<()> {
     let place = place.display().to_string();
     let keys = match step {
-        DISCARD | EXCHANGE | RESTORE | KEEP => keys::find(config)?,
+        DISCARD | EXCHANGE | RESTORE => keys::find(config)?,
         _ => Vec::new(),
     };
     Command::new("/proc/self/exe")
@@ -104,7 +100,6 @@ pub(super) fn main(step: &str, datadir: &Path, keys: &[PathBuf]) -> Result<()> {
         END => end(&own),
         DISCARD_LOGS => remove(&old_data(datadir.parent().unwrap_or(datadir))),
         ARCHIVE => archive(&old_data(datadir), BEFORE_SETUP),
-        KEEP => keep(datadir, keys),
         AWAIT if check_whole(datadir).is_ok() => keep_old(&own)
             .and_then(|()| begin(datadir))
             .and_then(|()| std::fs::write(own.join(LEAVING), "")),
@@ -112,15 +107,6 @@ pub(super) fn main(step: &str, datadir: &Path, keys: &[PathBuf]) -> Result<()> {
         _ => return Err(Error::State("unknown step in the copy protocol".to_owned())),
     };
     done.map_err(|error| Error::file("cannot move the data files", datadir, error))
-}
-
-fn keep(datadir: &Path, keys: &[PathBuf]) -> std::io::Result<()> {
-    let unfinished = datadir.join(OWN).join(BEING_KEPT);
-    if collides(datadir, &unfinished, keys)? {
-        archive(&unfinished, BEFORE_SETUP)?;
-    }
-    move_all(datadir, &unfinished, keys)?;
-    archive(&unfinished, BEFORE_SETUP)
 }
 
 fn unused_name(own: &Path, prefix: &str) -> PathBuf {
@@ -142,11 +128,6 @@ fn archive(directory: &Path, prefix: &str) -> std::io::Result<()> {
 /// Preserves what an earlier rebuild has put aside.
 fn keep_old(own: &Path) -> std::io::Result<()> {
     archive(&own.join(OLD), BEFORE_REBUILD)
-}
-
-/// Whether [`KEEP`] was interrupted.
-pub(crate) fn is_being_kept(datadir: &Path) -> bool {
-    datadir.join(OWN).join(BEING_KEPT).exists()
 }
 
 fn begin(datadir: &Path) -> std::io::Result<()> {

@@ -28,23 +28,20 @@ fn make(directory: &Path, files: &[&str]) {
 }
 
 #[test]
-fn what_a_person_decides_of_survives_new_data() {
+fn the_data_from_before_setup_survives_later_rebuilds() {
     let scratch = tempfile::tempdir().unwrap();
     let datadir = scratch.path();
-    make(datadir, &["blog/posts", ".baton/before-setup-unfinished/ibdata1"]);
-    assert!(is_being_kept(datadir));
-    for step in [KEEP, AWAIT, DISCARD] {
-        main(step, datadir).unwrap();
-    }
-    make(&new_data(datadir), &["ibdata1"]);
-    for step in [EXCHANGE, END] {
-        main(step, datadir).unwrap();
+    make(datadir, &["blog/posts", "ibdata1"]);
+    main(AWAIT, datadir).unwrap();
+    for steps in [[EXCHANGE, ARCHIVE, END], [DISCARD, EXCHANGE, END]] {
+        make(&new_data(datadir), &["ibdata1"]);
+        steps.iter().for_each(|step| main(step, datadir).unwrap());
     }
     let [kept] = &names(&datadir.join(OWN)).unwrap()[..] else {
         panic!("it is not the only one");
     };
     let kept = datadir.join(OWN).join(kept);
-    assert!(kept.join("blog/posts").exists() && kept.join("ibdata1").exists() && !is_being_kept(datadir));
+    assert!(kept.join("blog/posts").exists() && kept.join("ibdata1").exists());
 }
 
 #[test]
@@ -177,7 +174,7 @@ fn keys_stay_in_place_even_inside_a_schema() {
     for (steps, present, absent) in [
         (&[EXCHANGE, END][..], "mysql/new", "mysql/old"),
         (&[DISCARD, EXCHANGE, END], "mysql/new", "mysql/old"),
-        (&[KEEP, EXCHANGE, END], "mysql/new", "mysql/old"),
+        (&[AWAIT, EXCHANGE, END], "mysql/new", "mysql/old"),
         (&[EXCHANGE, RESTORE], "mysql/old", "mysql/new"),
     ] {
         let scratch = tempfile::tempdir().unwrap();

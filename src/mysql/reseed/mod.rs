@@ -233,6 +233,10 @@ fn fetch(
                 logs.map_or(Ok(()), |base| files::run_at(config, files::LOGS_BACK, &base))?;
                 files::run(config, files::RESTORE)?;
             }
+            if old == OldData::KeepForSetup {
+                // The restored data did not come from this cluster, so no server may start on it.
+                files::run(config, files::AWAIT)?;
+            }
             return Err(error);
         }
     }

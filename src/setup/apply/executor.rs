@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::{drill, pacemaker};
+use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
 use crate::operations::standby;
@@ -10,6 +11,7 @@ use crate::output::{self, Colour};
 use crate::remote::Node;
 use crate::setup::fence::{self, FenceDevice};
 use crate::setup::plan::change::Change;
+use crate::setup::plan::checks::LEAVE_BY_HAND;
 use crate::setup::plan::step::{Action, Phase, Plan, Step};
 use crate::setup::session::{self, Failure, Session};
 use crate::setup::task::Task;
@@ -53,26 +55,25 @@ impl Executor<'_> {
         output::say("This was a dry run. Nothing was changed.");
     }
 
-    pub(crate) fn run(&self) -> Result<Health> {
+    pub(crate) fn run(&self) -> Health {
         let (mut guard, mut is_committed) = (None, false);
         for (step, number) in self.plan.steps.iter().zip(1..) {
             if step.phase >= Phase::Completion && !is_committed {
-                self.commit()?;
+                if let Err(error) = self.commit() {
+                    return self.fail(step, Failure::Unknown(error.to_string()));
+                }
                 is_committed = true;
             }
             match step.phase {
-                Phase::Downtime | Phase::Cutover | Phase::Removal if guard.is_none() => {
-                    guard = Some(SignalGuard::new()?)
-                }
-                Phase::Completion => guard = None,
-                _ => {}
+                Phase::Downtime | Phase::Cutover | Phase::Removal => guard = guard.or_else(|| SignalGuard::new().ok()),
+                Phase::Permanent | Phase::Preparation | Phase::Completion => guard = None,
             }
             output::say(&format!("[{number}/{}] {}", self.plan.steps.len(), heading(step)));
             let began = Instant::now();
             match self.run_step(step) {
                 Ok(Health::Fine) => {}
-                Ok(refused) => return Ok(refused),
-                Err(failure) => return Ok(self.fail(step, failure)),
+                Ok(refused) => return refused,
+                Err(failure) => return self.fail(step, failure),
             }
             if step.phase == Phase::Cutover {
                 output::say(&format!(
@@ -81,7 +82,7 @@ impl Executor<'_> {
                 ));
             }
         }
-        Ok(Health::Fine)
+        Health::Fine
     }
 
     /// Discards the rollback journals of all nodes.
@@ -93,7 +94,9 @@ impl Executor<'_> {
     fn run_step(&self, step: &Step) -> std::result::Result<Health, Failure> {
         let result = match &step.action {
             Action::Changes(nodes) => return self.apply(nodes, step.phase).map(|()| Health::Fine),
-            Action::Evacuate(node) => pacemaker::context().and_then(|mut context| standby::stop(&mut context, node)),
+            Action::Evacuate { node, resource } => {
+                ClusterContext::find(Some(resource), PATIENT).and_then(|mut context| standby::stop(&mut context, node))
+            }
             Action::Rebuild {
                 node,
                 from,
@@ -130,15 +133,23 @@ impl Executor<'_> {
     fn fail(&self, step: &Step, failure: Failure) -> Health {
         let (Failure::Reported(message) | Failure::Unknown(message)) = &failure;
         output::say_painted(Colour::Red, &fence::redact(message, self.devices));
-        let advice = if step.phase >= Phase::Completion || matches!(failure, Failure::Unknown(_)) {
-            "Fix this error and rerun the command: it resumes from here."
+        if step.phase == Phase::Removal {
+            output::say("Fix this error and rerun the command. If it refuses, finish this step by hand:");
+            output::say(&step.commands().join("\n"));
+        } else if step.phase == Phase::Completion || matches!(failure, Failure::Unknown(_)) {
+            output::say("Fix this error and rerun the command: it resumes from here.");
         } else if self.roll_back() {
-            "All nodes were rolled back, and the database runs as it did before. Installed packages were kept. Fix the error \
-             above and rerun the command."
-        } else {
-            "The rollback is incomplete. Check that the database is running, then fix these errors and rerun the command."
-        };
-        output::say_wrapped("", advice);
+            let mut text =
+                "All nodes were rolled back, and the database runs as it did before. Installed packages were kept."
+                    .to_owned();
+            if self.plan.steps.iter().any(|step| step.phase == Phase::Permanent) {
+                text = format!(
+                    "The database was rolled back, but the nodes remain members of the cluster, and with SBD a node that loses \
+                     quorum is reset. To take a node out, run there: systemctl disable sbd; {LEAVE_BY_HAND}."
+                );
+            }
+            output::say_wrapped("", &format!("{text} Fix the error above and rerun the command."));
+        }
         Health::Critical
     }
 
@@ -147,17 +158,20 @@ impl Executor<'_> {
         output::say("Rolling back.");
         let is_first = |node: &&Node| self.plan.roll_back_first.contains(&node.name);
         let (first, rest): (Vec<&Node>, Vec<&Node>) = self.session.nodes.iter().partition(is_first);
-        [first, rest].iter().all(|nodes| {
+        for nodes in [&first, &rest] {
             let results = at_once(nodes, |node| session::change(node, &Task::RollBack));
-            let errors: Vec<Error> = results
-                .into_iter()
-                .filter_map(|result| result.err().map(Error::from))
-                .collect();
-            errors
-                .iter()
-                .for_each(|error| output::say_painted(Colour::Red, &error.to_string()));
-            errors.is_empty()
-        })
+            if let Some(failure) = results.into_iter().find_map(|result| result.err()) {
+                output::say_painted(Colour::Red, &Error::from(failure).to_string());
+                output::say("The rollback is incomplete, and the database may be down. To finish it by hand:");
+                for node in first.iter().chain(&rest) {
+                    let journal: Vec<Change> = session::query(node, &Task::Journal).unwrap_or_default();
+                    let step = Step::on("", Phase::Completion, &node.name, journal);
+                    output::say(&step.commands().join("\n"));
+                }
+                return false;
+            }
+        }
+        true
     }
 }
 

@@ -13,7 +13,7 @@ use crate::operations::standby;
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{apt, firewall, install, interfaces, sbd};
 use crate::setup::facts::node::{corosync_conf, has_complete_data};
-use crate::setup::plan::change::{CIB_DIRECTORY, Change, File};
+use crate::setup::plan::change::{CIB_DIRECTORY, Change, File, READ_ONLY};
 use crate::setup::plan::resources;
 use crate::setup::spec::default_resource;
 use crate::sys::command::Command;
@@ -21,8 +21,6 @@ use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files, process};
 
 const COMMAND_LIMIT: Duration = Duration::from_secs(600);
-/// MariaDB and MySQL both read this group.
-const READ_ONLY: &str = "\n# Written by `baton remove --all`: this server is a replica.\n[mysqld]\nread_only = 1\n";
 
 pub(super) fn apply(change: &Change) -> Result<()> {
     let (resource, node) = (&default_resource(), &clock::host_name());
@@ -42,11 +40,12 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::CreateCertificate => provision::make_certificate(resource, node),
         Change::Tune => Tuning::look(resource, node)?.write(),
         Change::CreateAccounts => provision::make_accounts(&pacemaker::context()?.resource, node),
-        Change::MoveDataAside => provision::keep_data(resource, node),
         Change::AwaitData => provision::await_data(resource, node),
         Change::CancelAwaitData => provision::cancel_await_data(resource, node),
         Change::RequireCompleteData if has_complete_data()? => Ok(()),
         Change::RequireCompleteData => Err(Error::State(format!("its data is incomplete: baton rebuild {node}"))),
+        Change::AllowStart(unit) if has_complete_data()? => apply(&Change::RemoveFile(systemd::drop_in(unit).into())),
+        Change::AllowStart(_) => Ok(()),
         Change::MakeReadOnly(path) => make_read_only(path),
         Change::ResetCluster if corosync_conf()?.is_own() => Ok(()),
         Change::ResetCluster => Verb::Stop.apply(&systemd::CLUSTER[..2]).and_then(|()| archive_cib()),
@@ -60,7 +59,8 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Unstandby(node) => pacemaker::standby(node, &["--delete"]),
         Change::StopDatabase(node) => standby::pause_now(&mut pacemaker::context()?, node),
         Change::Resize(nodes) => pacemaker::resize(nodes),
-        Change::ForgetNode(node) => pacemaker::forget_node(node),
+        Change::DeleteNode(node) => pacemaker::delete_node(node),
+        Change::DeleteNodeResources(node) => pacemaker::delete_node_resources(node),
         Change::RemoveManualFencing => pacemaker::remove_manual_fencing(),
         Change::StartDatabase { configuration, .. } | Change::ReplaceClone(_, configuration) => {
             pacemaker::load(configuration).and_then(|()| pacemaker::await_promotion())

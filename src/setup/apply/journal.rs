@@ -19,12 +19,13 @@ const JOURNAL: &str = "/var/lib/baton/setup/rollback.json";
 
 pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
     match phase {
-        Phase::Permanent | Phase::Completion | Phase::Removal => changes.iter().try_for_each(host::apply),
+        Phase::Permanent => commit().and_then(|()| changes.iter().try_for_each(host::apply)),
+        Phase::Completion | Phase::Removal => changes.iter().try_for_each(host::apply),
         Phase::Preparation | Phase::Downtime => apply_reversibly(changes),
         Phase::Cutover => match apply_reversibly(changes) {
             Ok(()) => commit(),
             Err(error) => {
-                // Whatever fails here stays in the journal. The executor retries it, and reports the result.
+                // The executor retries what is left, and reports the result.
                 let _ = roll_back();
                 Err(error)
             }
@@ -49,27 +50,14 @@ pub(crate) fn commit() -> Result<()> {
     files::remove(Path::new(JOURNAL))
 }
 
-/// Continues after a failure, so that the database service is started again if at all possible.
+/// Stops at the first failure, because each change depends on those before it. The rest stays in the journal.
 pub(crate) fn roll_back() -> Result<()> {
-    let (mut remaining, mut errors) = (Vec::new(), Vec::new());
-    for change in read()? {
-        // If Pacemaker still has the database resource, stopping Pacemaker would stop the server again.
-        let stops_pacemaker = match &change {
-            Change::Units(_, units) => units.iter().any(|unit| unit.starts_with("pacemaker")),
-            other => *other == Change::LeaveCluster,
-        };
-        if stops_pacemaker && remaining.contains(&Change::DeleteResources) {
-            remaining.push(change);
-        } else if let Err(error) = host::apply(&change) {
-            errors.push(error.to_string());
-            remaining.push(change);
-        }
+    let journal = read()?;
+    for (done, change) in journal.iter().enumerate() {
+        host::apply(change)?;
+        write(&journal[done + 1..])?;
     }
-    if remaining.is_empty() {
-        return commit();
-    }
-    write(&remaining)?;
-    Err(Error::State(errors.join("; ")))
+    commit()
 }
 
 /// The changes that restore the present state after `change`, in order.
@@ -86,7 +74,10 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
             vec![Change::CancelAwaitData]
         }
         Change::ResetCluster if !corosync_conf()?.is_own() => vec![Change::LeaveCluster],
-        Change::Ban(node) if !pacemaker::knows_node(node)? => vec![Change::ForgetNode(node.clone())],
+        Change::Ban(node) if !pacemaker::knows_node(node)? => {
+            vec![Change::DeleteNode(node.clone()), Change::Unban(node.clone())]
+        }
+        Change::Ban(node) if !pacemaker::is_banned(node)? => vec![Change::Unban(node.clone())],
         Change::Standby(node) if !pacemaker::is_in_standby(node)? => vec![Change::Unstandby(node.clone())],
         Change::StartDatabase { held_vip, .. } => [Change::DeleteResources]
             .into_iter()
@@ -112,7 +103,7 @@ fn restore(path: &Path) -> Result<Change> {
     }))
 }
 
-fn read() -> Result<Vec<Change>> {
+pub(crate) fn read() -> Result<Vec<Change>> {
     let Some(json) = files::read(Path::new(JOURNAL))? else {
         return Ok(Vec::new());
     };

@@ -7,7 +7,7 @@ use crate::cluster::Tools;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::{self, Object};
 use crate::cluster::status::Status;
-use crate::context::{ClusterContext, PATIENT};
+use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
 use crate::mysql::admin::overview::Member;
 use crate::mysql::admin::provision;
@@ -18,7 +18,7 @@ use crate::setup::plan::resources::FENCING_DELAY;
 use crate::setup::spec::ban_id;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
-use crate::sys::files;
+use crate::sys::{files, process};
 
 /// A copy of the CIB, which may contain the password of a fence device. It is in memory, and only root can read it.
 const TRIAL_CIB: &str = "/run/baton/setup.xml";
@@ -76,6 +76,13 @@ pub(super) fn unban(node: &str) -> Result<()> {
 
 pub(super) fn knows_node(node: &str) -> Result<bool> {
     Ok(Configuration::ask(&tools())?.nodes().iter().any(|known| known == node))
+}
+
+pub(super) fn is_banned(node: &str) -> Result<bool> {
+    Ok(Configuration::ask(&tools())?
+        .constraints()
+        .iter()
+        .any(|ban| ban.text("id") == ban_id(node)))
 }
 
 pub(super) fn is_in_standby(node: &str) -> Result<bool> {
@@ -151,9 +158,10 @@ pub(super) fn await_promotion() -> Result<()> {
 }
 
 pub(super) fn delete_resources() -> Result<()> {
-    let Ok(context) = context() else {
+    if database_names(PATIENT).is_empty() || process::named("pacemakerd").is_none() {
         return Ok(());
-    };
+    }
+    let context = context()?;
     // Only until the next reboot. If the rest fails, this keeps Pacemaker away from a server that was started without it.
     let (node, until_reboot) = (&context.own_name, ["--lifetime", "reboot"]);
     standby(node, &[until_reboot, ["--update", "on"]].concat())?;
@@ -168,25 +176,20 @@ pub(super) fn delete_resources() -> Result<()> {
 }
 
 pub(super) fn resize(nodes: &[String]) -> Result<()> {
-    let context = context()?;
-    let (Resource { top, meta, .. }, (option, delay)) = (&context.resource, FENCING_DELAY);
-    let instances = context
-        .nodes()
-        .iter()
-        .filter(|node| nodes.contains(node))
-        .count()
-        .to_string();
-    if meta.get("clone-max") != Some(&instances) {
-        set_parameter(top, &["--meta"], "clone-max", &instances)?;
-    }
-    if nodes.len() == 2 {
-        set_parameter(top, &["--meta"], "priority", "1")?;
-        // An administrator may have raised it for a slow fence device.
-        if context.configuration.option(option).is_none() {
-            run("crm_attribute", &["--name", option, "--update", delay])?;
+    for id in database_names(PATIENT) {
+        let context = ClusterContext::find(Some(&id), PATIENT)?;
+        let instances = context.nodes().iter().filter(|node| nodes.contains(node)).count();
+        set_parameter(&context.resource.top, &["--meta"], "clone-max", &instances.to_string())?;
+        if nodes.len() == 2 {
+            set_parameter(&context.resource.top, &["--meta"], "priority", "1")?;
         }
-    } else {
+    }
+    // An administrator may have raised the delay for a slow fence device.
+    let (option, delay) = FENCING_DELAY;
+    if nodes.len() != 2 {
         run("crm_attribute", &["--name", option, "--delete"])?;
+    } else if Configuration::ask(&tools())?.option(option).is_none() {
+        run("crm_attribute", &["--name", option, "--update", delay])?;
     }
     for id in fence_devices(FenceDevice::is_manual)? {
         set_parameter(&id, &[], "pcmk_host_list", &nodes.join(" "))?;
@@ -194,10 +197,14 @@ pub(super) fn resize(nodes: &[String]) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn forget_node(node: &str) -> Result<()> {
+pub(super) fn delete_node(node: &str) -> Result<()> {
     if knows_node(node)? {
         run("crm_node", &["--force", "--remove", node])?;
     }
+    Ok(())
+}
+
+pub(super) fn delete_node_resources(node: &str) -> Result<()> {
     delete_fence_devices(|device| device.only_node() == Some(node))?;
     delete(&format!("/cib/configuration/constraints/rsc_location[@node='{node}']"))
 }
@@ -271,6 +278,6 @@ pub(super) fn restore_clone(id: &str) -> Result<()> {
         if context.refresh().is_ok() && context.runs_on(&context.resource.id, &context.own_name) {
             context.set_score(&context.own_name, "100")?;
         }
-        Ok(context.primary().map(drop))
+        Ok((context.primary().as_ref() == Some(&context.own_name)).then_some(()))
     })
 }

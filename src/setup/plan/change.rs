@@ -17,6 +17,9 @@ use crate::setup::spec::{REPLICATION_USER, ban_id};
 pub(crate) const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 /// The adopted clone's definition. Like the CIB, it may contain a password.
 pub(crate) const ADOPTED_RESOURCE: &str = "/var/lib/baton/before-adoption.xml";
+/// MariaDB and MySQL both read this group.
+pub(crate) const READ_ONLY: &str =
+    "\n# Written by `baton remove --all`: this server is a replica.\n[mysqld]\nread_only = 1\n";
 
 /// Every change can be repeated. Not `Debug`: some contain secrets.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -36,11 +39,12 @@ pub(crate) enum Change {
     /// Writes the replication defaults that no option file sets.
     Tune,
     CreateAccounts,
-    MoveDataAside,
     /// Marks the data directory so that no server starts on it before the copy has arrived.
     AwaitData,
     CancelAwaitData,
     RequireCompleteData,
+    /// Lets this database unit start again, unless the data is incomplete.
+    AllowStart(String),
     /// Adds `read_only` to this option file.
     MakeReadOnly(PathBuf),
 
@@ -60,7 +64,9 @@ pub(crate) enum Change {
     StopDatabase(String),
     /// Adjusts `clone-max`, the fencing delay and manual fencing to these nodes.
     Resize(Vec<String>),
-    ForgetNode(String),
+    /// Deletes the fence devices and constraints that concern only this node.
+    DeleteNodeResources(String),
+    DeleteNode(String),
     RemoveManualFencing,
     /// Loads the configuration of a new cluster, and waits until this node is a writable primary.
     StartDatabase {
@@ -118,7 +124,6 @@ impl Change {
             Change::RemoveStaticVip(vip, path) => format!("comment out {vip} in {}", path.display()),
             Change::AddVip(vip) => format!("keep {vip} until the next reboot"),
             Change::CreateAccounts => format!("create the user {REPLICATION_USER}"),
-            Change::MoveDataAside => "move its unrelated data aside".to_owned(),
             Change::MakeReadOnly(_) => "set read_only".to_owned(),
             _ => return None,
         })
@@ -136,7 +141,9 @@ impl Change {
             ),
             Change::InstallPackages(packages) if packages.is_empty() => "# All packages are installed.".to_owned(),
             Change::InstallPackages(packages) => format!("apt-get {} {}", apt::INSTALL.join(" "), packages.join(" ")),
-            Change::WriteFile(File { path, mode: 0o600, .. }) => format!("# {}: a shared secret", path.display()),
+            Change::WriteFile(File { path, mode, .. }) if mode & 0o004 == 0 => {
+                format!("# {}: not shown, because it is secret", path.display())
+            }
             Change::WriteFile(File { path, content, .. }) => {
                 with_input(&format!("cat >{}", path.display()), &String::from_utf8_lossy(content))
             }
@@ -166,7 +173,19 @@ impl Change {
             Change::RemoveManualFencing => "# Delete the fence device with backend=manual, if there is one.".to_owned(),
             Change::SaveClone(id) => format!("cibadmin --query --xpath \"//*[@id='{id}']\" >{ADOPTED_RESOURCE}"),
             Change::StopClone(id) => format!("crm resource stop {id}"),
-            _ => format!("# {}", self.summary().unwrap_or_default()),
+            Change::RestoreClone(id) => {
+                format!("cibadmin --replace --scope resources --xml-file {ADOPTED_RESOURCE}\ncrm resource cleanup {id}")
+            }
+            Change::Unstandby(node) => standby(node, "--delete"),
+            Change::DeleteNode(node) => format!("crm_node --force --remove {node}"),
+            Change::DeleteNodeResources(node) => format!("# Delete the fence devices and constraints of {node}."),
+            Change::DeleteResources => "crm resource stop db-clone && crm --force configure erase".to_owned(),
+            Change::AllowStart(unit) => format!("rm -f {}; systemctl daemon-reload", systemd::drop_in(unit)),
+            Change::CancelAwaitData => "rm /var/lib/mysql/.baton/leaving".to_owned(),
+            Change::RequireCompleteData => "# Check that no rebuild is incomplete.".to_owned(),
+            Change::AddVip(vip) => format!("ip address add {vip} dev INTERFACE"),
+            Change::MakeReadOnly(path) => with_input(&format!("cat >>{}", path.display()), READ_ONLY),
+            Change::RemoveStaticVip(..) | Change::CreateAccounts => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
 }

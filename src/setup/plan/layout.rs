@@ -85,34 +85,14 @@ impl<'a> Layout<'a> {
         let nodes = self.nodes.iter().filter(|node| !self.spec.is_witness(&node.node));
         nodes.flat_map(|node| &node.server).all(Installed::can_encrypt)
     }
-
-    /// Whether a recipient's data is unrelated to the primary's. It is moved aside before the copy, so that a failed copy cannot
-    /// put it back into the cluster.
-    pub(crate) fn has_unrelated_data(&self, node: &NodeFacts) -> bool {
-        // If each replicates from the other, both may have taken writes.
-        let is_replica = source::replicates(node, self.primary) && !source::follows(self.primary, node);
-        let awaits_copy = node
-            .server
-            .as_ref()
-            .is_some_and(|server| !server.is_whole && !server.running);
-        let is_resumed = awaits_copy && !self.spec.node_ids.is_empty();
-        !(self.spec.discard_old
-            || node.schemas().is_empty()
-            || was_in_service(self.spec, node)
-            || is_replica
-            || is_resumed)
-    }
 }
 
-/// Whether a node's data, complete or not, came from this cluster.
-fn was_in_service(spec: &ClusterSpec, node: &NodeFacts) -> bool {
+/// Whether a node has a complete copy that came from this cluster.
+fn has_cluster_data(spec: &ClusterSpec, node: &NodeFacts) -> bool {
     // An adoption leaves the replicas stopped, with the data that they had under the old agent.
     let is_left_over = spec.mode.is_adoption() && !node.server_is_running();
-    spec.mode.primary().is_some() && spec.is_member(&node.node) && node.in_cluster && !node.is_banned && !is_left_over
-}
-
-fn has_cluster_data(spec: &ClusterSpec, node: &NodeFacts) -> bool {
-    was_in_service(spec, node) && node.server.as_ref().is_some_and(|server| server.is_whole)
+    let is_member = spec.mode.primary().is_some() && spec.is_member(&node.node) && node.in_cluster && !node.is_banned;
+    is_member && !is_left_over && node.server.as_ref().is_some_and(|server| server.is_whole)
 }
 
 fn members(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Vec<Member> {

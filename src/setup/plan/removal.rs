@@ -8,38 +8,42 @@ use super::steps::enable;
 use crate::cluster::corosync::{self, CorosyncConf};
 use crate::mysql::admin::provision::Product;
 use crate::platform::firewall::{self, Firewall};
-use crate::platform::systemd::{self, Verb};
+use crate::platform::systemd::Verb;
 use crate::setup::spec::PASSWORD_FILE;
 
 /// The cluster as it is before the removal.
 pub(crate) struct Removal<'a> {
     /// The node that runs the command.
     pub(crate) local: &'a str,
+    pub(crate) resource: &'a str,
     pub(crate) conf: CorosyncConf,
     pub(crate) product: Product,
     pub(crate) database_nodes: Vec<String>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Leaver {
-    Offline,
-    Online,
-    /// Online, with data that no server may start on.
-    Incomplete,
-}
-
 impl Removal<'_> {
     /// `firewalls`: the new rules of each remaining node that has any.
-    pub(crate) fn one_node(mut self, node: &str, state: Leaver, firewalls: &[(String, Firewall)]) -> Vec<Step> {
+    pub(crate) fn one_node(mut self, node: &str, is_online: bool, firewalls: &[(String, Firewall)]) -> Vec<Step> {
         let mut steps = Vec::new();
-        if state != Leaver::Offline {
+        if is_online {
             let title =
                 format!("Stop the database on {node}, after a switchover if it is the primary. Its data is kept");
-            steps.push(Step::new(title, Phase::Completion, Action::Evacuate(node.to_owned())));
-            let mut changes = leave();
-            changes.extend((state == Leaver::Online).then(|| self.allow_start()));
-            let title = format!("Stop Corosync and Pacemaker on {node}, and delete its copy of the cluster's secrets");
-            steps.push(Step::on(title, Phase::Removal, node, changes));
+            let resource = self.resource.to_owned();
+            steps.push(Step::new(
+                title,
+                Phase::Completion,
+                Action::Evacuate {
+                    node: node.to_owned(),
+                    resource,
+                },
+            ));
+            let title = format!("Stop Corosync and Pacemaker on {node}, and delete its cluster key and password file");
+            steps.push(Step::on(
+                title,
+                Phase::Removal,
+                node,
+                [vec![self.allow_start()], leave()].concat(),
+            ));
         }
         let rules = firewalls
             .iter()
@@ -73,11 +77,8 @@ impl Removal<'_> {
             steps.push(Step::on(format!("Put {node} in standby"), Phase::Removal, local, stop));
             steps.push(if self.database_nodes.contains(node) {
                 // A rebuild may have started while the confirmation was waiting.
-                let mut changes = [vec![Change::RequireCompleteData], leave()].concat();
-                changes.extend([
-                    Change::MakeReadOnly(self.product.settings_file().into()),
-                    self.allow_start(),
-                ]);
+                let mut changes = [vec![Change::RequireCompleteData, self.allow_start()], leave()].concat();
+                changes.push(Change::MakeReadOnly(self.product.settings_file().into()));
                 changes.extend(enable(&[unit]));
                 Step::on(
                     format!("Run {node} under {unit}, as a replica of {local}"),
@@ -100,11 +101,11 @@ impl Removal<'_> {
         // Enabled first, so that the server starts at the next boot whatever happens here.
         let mut changes = vec![
             Change::units(Verb::Enable, &[unit]),
-            Change::DeleteResources,
             self.allow_start(),
+            Change::DeleteResources,
         ];
-        changes.push(Change::units(Verb::Start, &[unit]));
         changes.extend(vips.iter().copied().map(Change::AddVip));
+        changes.push(Change::units(Verb::Start, &[unit]));
         let title = format!("Restart the database on {local} under {unit}. Writes are interrupted for the restart");
         steps.push(Step::on(title, Phase::Removal, local, [changes, leave()].concat()));
         steps
@@ -121,7 +122,11 @@ impl Removal<'_> {
             Phase::Removal,
             conf,
         ));
-        let changes = vec![Change::ForgetNode(node.to_owned()), Change::Resize(remaining)];
+        let changes = vec![
+            Change::DeleteNode(node.to_owned()),
+            Change::DeleteNodeResources(node.to_owned()),
+            Change::Resize(remaining),
+        ];
         steps.push(Step::on(
             format!("Remove {node} from the CIB"),
             Phase::Removal,
@@ -132,7 +137,7 @@ impl Removal<'_> {
     }
 
     fn allow_start(&self) -> Change {
-        Change::RemoveFile(systemd::drop_in(self.product.unit()).into())
+        Change::AllowStart(self.product.unit().to_owned())
     }
 }
 

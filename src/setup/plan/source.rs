@@ -58,7 +58,7 @@ pub(crate) fn conflict(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Option<String
         .iter()
         .map(|node| format!("{} has {}", node.node, node.schemas().join(", ")));
     Some(format!(
-        "Several nodes have data, and the cluster can use only one of them: {}. The other data is moved aside, unless \
+        "Several nodes have data, and the cluster can use only one of them: {}. The other data is kept as a backup, unless \
          --discard-old is given",
         each.collect::<Vec<_>>().join("; ")
     ))
@@ -97,7 +97,7 @@ pub(super) fn follows(replica: &NodeFacts, source: &NodeFacts) -> bool {
 }
 
 /// Whether `replica` is a working replica of `source` without schemas of its own.
-pub(super) fn replicates(replica: &NodeFacts, source: &NodeFacts) -> bool {
+fn replicates(replica: &NodeFacts, source: &NodeFacts) -> bool {
     let is_working = replica.server.as_ref().is_some_and(|server| server.is_replica);
     is_working && follows(replica, source) && replica.schemas().iter().all(|schema| source.schemas().contains(schema))
 }

@@ -17,7 +17,7 @@ pub(crate) struct Step {
 /// What happens to a step when it, or a later one, fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Phase {
-    /// Is left in place by a rollback.
+    /// Is not rolled back, and neither are the steps before it.
     Permanent,
     /// Is rolled back.
     Preparation,
@@ -35,7 +35,10 @@ pub(crate) enum Action {
     /// All nodes work concurrently, each on its changes in order.
     Changes(Vec<(String, Vec<Change>)>),
     /// Switches over if the node is the primary, and stops its server.
-    Evacuate(String),
+    Evacuate {
+        node: String,
+        resource: String,
+    },
     Rebuild {
         node: String,
         from: String,
@@ -103,7 +106,7 @@ impl Step {
                     lines.extend(changes.iter().map(Change::commands));
                 }
             }
-            Action::Evacuate(node) => lines.push(format!("baton standby {node}")),
+            Action::Evacuate { node, .. } => lines.push(format!("baton standby {node}")),
             Action::Rebuild {
                 node,
                 from,

@@ -27,8 +27,10 @@ impl Layout<'_> {
     pub(crate) fn plan(&self, local: &str, files: &SharedFiles) -> Plan {
         let (spec, primary) = (self.spec, &self.primary.node);
         let is_running = spec.mode.primary().is_some();
-        // Stopping the cluster stack would make the watchdog reset the last nodes.
-        let membership = if spec.uses_sbd() {
+        // Undoing the membership would make a watchdog reset the last nodes, or cost a running cluster its quorum.
+        let joining = spec.nodes.iter().filter(|node| !spec.is_member(node)).count();
+        let is_permanent = spec.uses_sbd() || is_running && joining > 1;
+        let membership = if is_permanent {
             Phase::Permanent
         } else {
             Phase::Preparation
@@ -306,8 +308,6 @@ impl Layout<'_> {
                 );
                 if node.node == *from && !self.recipients.is_empty() {
                     changes.push(Change::CreateAccounts);
-                } else if self.gets_copy(&node.node) && self.has_unrelated_data(node) {
-                    changes.push(Change::MoveDataAside);
                 }
                 changes
             },

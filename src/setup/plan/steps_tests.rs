@@ -90,17 +90,22 @@ fn a_dry_run_shows_the_commands_and_no_secret() {
 }
 
 #[test]
-fn nothing_that_cannot_be_undone_happens_before_the_cutover_is_complete() {
-    let mut nodes = nodes(2);
-    nodes[1].server = nodes[0].server.clone();
-    let data_from = Some("web1".to_owned());
-    let plan = plan(&ClusterSpec { data_from, ..spec(2) }, &nodes);
-    assert!(plan.steps.is_sorted_by_key(|step| step.phase));
-    let mut irreversible = changes(&plan);
-    irreversible.retain(|(_, _, change)| matches!(change, Change::MoveDataAside | Change::CreateAccounts));
+fn everything_up_to_the_cutover_is_rolled_back_except_under_sbd() {
+    let phases =
+        |spec: &ClusterSpec, nodes: &[NodeFacts]| Vec::from_iter(plan(spec, nodes).steps.iter().map(|step| step.phase));
+    let mut nodes = nodes(3);
+    let normal = phases(&spec(3), &nodes);
+    assert!(normal.is_sorted() && normal[0] == Phase::Preparation && normal.contains(&Phase::Cutover));
+    nodes.iter_mut().for_each(|node| node.watchdog = Watchdog::Idle);
     assert_eq!(
-        Vec::from_iter(irreversible.iter().map(|(phase, ..)| *phase)),
-        [Phase::Completion; 2]
+        phases(
+            &ClusterSpec {
+                sbd: Sbd::Enable,
+                ..spec(3)
+            },
+            &nodes
+        )[1],
+        Phase::Permanent
     );
 }
 

@@ -4,6 +4,7 @@ use ipnet::IpNet;
 
 use super::checks::LEAVE_BY_HAND;
 use super::layout::Layout;
+use super::steps::names;
 use super::warnings::warnings;
 use crate::health::problems::Problem;
 use crate::mysql::admin::provision::{Installed, ServerSettings};
@@ -93,22 +94,14 @@ fn settings(node: &mut NodeFacts) -> &mut ServerSettings {
     settings
 }
 
-/// The primary and the recipients, such as `web1 -> web2 (aside)`, or the failed checks. The virtual IP is in use if a node has it.
+/// The primary and the recipients, such as `web1 -> web2`, or the failed checks. The virtual IP is in use if a node has it.
 fn outcome(spec: &ClusterSpec, nodes: &[NodeFacts]) -> String {
     let vip_in_use = spec.mode.primary().is_none() && nodes.iter().any(|node| node.has_address(ip(100)));
     match Layout::new(spec, nodes, vip_in_use) {
         Err(problems) => refusal(&problems),
-        Ok(layout) => layout
-            .recipients
-            .iter()
-            .fold(layout.primary.node.clone(), |text, node| {
-                let aside = if layout.has_unrelated_data(node) {
-                    " (aside)"
-                } else {
-                    ""
-                };
-                format!("{text} -> {}{aside}", node.node)
-            }),
+        Ok(layout) => [vec![layout.primary.node.clone()], names(&layout.recipients)]
+            .concat()
+            .join(" -> "),
     }
 }
 
@@ -145,15 +138,15 @@ fn a_witness_needs_no_server_and_no_address() {
 }
 
 #[test]
-fn of_two_nodes_with_data_one_is_named_and_the_other_is_moved_aside() {
+fn of_two_nodes_with_data_one_is_named() {
     let (mut spec, mut nodes) = (spec(2), nodes(2));
     nodes[1].server = Some(server(&["blog"]));
     assert_refused(&spec, &nodes, "web1 has shop; web2 has blog");
     spec.data_from = Some("web7".to_owned());
     assert_refused(&spec, &nodes, "web7 is not one of the database nodes");
     spec.data_from = Some("web2".to_owned());
-    assert_eq!(outcome(&spec, &nodes), "web2 -> web1 (aside)");
-    assert_eq!(outcome(&running("web1", &[1, 2]), &nodes), "web1 -> web2 (aside)");
+    assert_eq!(outcome(&spec, &nodes), "web2 -> web1");
+    assert_eq!(outcome(&running("web1", &[1, 2]), &nodes), "web1 -> web2");
 }
 
 #[test]
@@ -303,7 +296,7 @@ fn the_source_of_a_replicating_pair_becomes_primary() {
         running: false,
         ..server(&["shop"])
     });
-    assert_eq!(outcome(&resumed(&[1, 2]), &nodes), "web1 -> web2 (aside)");
+    assert_eq!(outcome(&resumed(&[1, 2]), &nodes), "web1 -> web2");
     for other in [
         Installed {
             schemas: vec!["blog".to_owned()],
@@ -324,7 +317,7 @@ fn in_a_master_master_pair_the_holder_of_the_virtual_ip_becomes_primary() {
     nodes[1].addresses.push(net(100, 32));
     for is_replica in [true, false] {
         edit(&mut nodes[1]).is_replica = is_replica;
-        assert_eq!(outcome(&spec(2), &nodes), "web2 -> web1 (aside)");
+        assert_eq!(outcome(&spec(2), &nodes), "web2 -> web1");
     }
 }
 
