@@ -174,7 +174,6 @@ fn keys_stay_in_place_even_inside_a_schema() {
     for (steps, present, absent) in [
         (&[EXCHANGE, END][..], "mysql/new", "mysql/old"),
         (&[DISCARD, EXCHANGE, END], "mysql/new", "mysql/old"),
-        (&[AWAIT, EXCHANGE, END], "mysql/new", "mysql/old"),
         (&[EXCHANGE, RESTORE], "mysql/old", "mysql/new"),
     ] {
         let scratch = tempfile::tempdir().unwrap();

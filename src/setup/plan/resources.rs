@@ -2,14 +2,63 @@
 
 use ipnet::IpNet;
 
+use super::layout::Layout;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::{Object, Operation, Pairs, pairs};
 use crate::platform::sbd;
 use crate::setup::fence::FenceDevice;
-use crate::setup::spec::{PASSWORD_FILE, REPLICATION_USER, VIP_RESOURCE, ban_id, default_resource};
+use crate::setup::spec::{Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, VIP_RESOURCE, ban_id, default_resource};
 
 /// When two nodes lose contact, this delay lets the primary's node win the fencing race.
 pub(crate) const FENCING_DELAY: (&str, &str) = ("priority-fencing-delay", "3s");
+
+impl Layout<'_> {
+    /// What the cutover loads; empty if it is in the past.
+    pub(super) fn database_resources(&self) -> Vec<Object> {
+        let (spec, mut params) = (self.spec, Pairs::new());
+        if self.encrypts_replication() {
+            // Each server has a self-signed certificate, which no replica could verify.
+            params = pairs(&[("replication_ssl", "true"), ("replication_ssl_verify", "false")]);
+        }
+        if self.primary.settings().is_some_and(|settings| settings.runs_events) {
+            params.extend(pairs(&[("event_scheduler", "true")]));
+        }
+        let (nodes, instances) = (spec.nodes.len(), spec.database_nodes().len());
+        match &spec.mode {
+            Mode::Create => {
+                let properties = if spec.uses_sbd() {
+                    sbd_properties()
+                } else {
+                    Pairs::new()
+                };
+                let mut objects = database(&default_resource(), nodes, instances, params);
+                objects.extend(base(spec.vip, nodes, properties));
+                objects.extend(spec.witness.as_deref().map(ban));
+                objects
+            }
+            Mode::Adopt { resource, kept } => database(resource, nodes, instances, [params, kept.clone()].concat()),
+            _ => Vec::new(),
+        }
+    }
+
+    /// The fence devices, and what changes in a running cluster.
+    pub(super) fn additions(&self) -> Vec<Object> {
+        let spec = self.spec;
+        let shared_id = match &spec.mode {
+            Mode::Add { node, .. } => format!("fence-{node}"),
+            _ => "fence".to_owned(),
+        };
+        let mut objects = fence_devices(&spec.devices, &shared_id);
+        if spec.mode.is_adoption() && !spec.devices.is_empty() {
+            objects.push(Object::Properties(pairs(&[("stonith-enabled", "true")])));
+        }
+        if let Mode::Reconfigure { old_vip, .. } = &spec.mode {
+            objects.extend(old_vip.is_some().then(|| vip(spec.vip)));
+            objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(sbd_properties())));
+        }
+        objects
+    }
+}
 
 fn operation(name: &str, interval: u32, timeout: u32, options: &[(&str, &str)]) -> Operation {
     let (name, options) = (name.to_owned(), pairs(options));
@@ -68,7 +117,7 @@ pub(super) fn database(resource: &Resource, nodes: usize, instances: usize, extr
     ]
 }
 
-pub(super) fn vip(vip: IpNet) -> Object {
+fn vip(vip: IpNet) -> Object {
     Object::Primitive {
         id: VIP_RESOURCE.to_owned(),
         agent: "ocf:baton:floating-ip".to_owned(),
@@ -106,7 +155,7 @@ pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs) -> Vec
     ]
 }
 
-pub(super) fn sbd_properties() -> Pairs {
+fn sbd_properties() -> Pairs {
     pairs(&[("stonith-watchdog-timeout", sbd::FENCING_TIMEOUT)])
 }
 
@@ -119,7 +168,7 @@ pub(crate) fn ban(node: &str) -> Object {
 }
 
 /// A device for one node is named after it, so that a later command replaces that device and no other. The rest get `shared_id`.
-pub(super) fn fence_devices(devices: &[FenceDevice], shared_id: &str) -> Vec<Object> {
+fn fence_devices(devices: &[FenceDevice], shared_id: &str) -> Vec<Object> {
     let (mut names, mut objects) = (Vec::new(), Vec::new());
     for device in devices {
         let name = device

@@ -5,15 +5,13 @@
 
 use super::change::Change;
 use super::layout::Layout;
-use super::resources;
 use super::servers::MB;
 use super::step::{Action, Drill, Phase, Plan, Step};
 use crate::cluster::corosync;
-use crate::cluster::crm::{Object, Pairs, pairs};
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{firewall, packages, sbd};
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::{Mode, PASSWORD_FILE, Sbd, default_resource};
+use crate::setup::spec::{Mode, PASSWORD_FILE};
 
 /// The files that are the same on all nodes.
 pub(crate) struct SharedFiles {
@@ -244,54 +242,6 @@ impl Layout<'_> {
             ]);
         }
         changes
-    }
-
-    /// What the cutover loads; empty if it is in the past.
-    fn database_resources(&self) -> Vec<Object> {
-        let (spec, mut params) = (self.spec, Pairs::new());
-        if self.encrypts_replication() {
-            // Each server has a self-signed certificate, which no replica could verify.
-            params = pairs(&[("replication_ssl", "true"), ("replication_ssl_verify", "false")]);
-        }
-        if self.primary.settings().is_some_and(|settings| settings.runs_events) {
-            params.extend(pairs(&[("event_scheduler", "true")]));
-        }
-        let (nodes, instances) = (spec.nodes.len(), spec.database_nodes().len());
-        match &spec.mode {
-            Mode::Create => {
-                let properties = if spec.uses_sbd() {
-                    resources::sbd_properties()
-                } else {
-                    Pairs::new()
-                };
-                let mut objects = resources::database(&default_resource(), nodes, instances, params);
-                objects.extend(resources::base(spec.vip, nodes, properties));
-                objects.extend(spec.witness.as_deref().map(resources::ban));
-                objects
-            }
-            Mode::Adopt { resource, kept } => {
-                resources::database(resource, nodes, instances, [params, kept.clone()].concat())
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    /// The fence devices, and what changes in a running cluster.
-    fn additions(&self) -> Vec<Object> {
-        let spec = self.spec;
-        let shared_id = match &spec.mode {
-            Mode::Add { node, .. } => format!("fence-{node}"),
-            _ => "fence".to_owned(),
-        };
-        let mut objects = resources::fence_devices(&spec.devices, &shared_id);
-        if spec.mode.is_adoption() && !spec.devices.is_empty() {
-            objects.push(Object::Properties(pairs(&[("stonith-enabled", "true")])));
-        }
-        if let Mode::Reconfigure { old_vip, .. } = &spec.mode {
-            objects.extend(old_vip.is_some().then(|| resources::vip(spec.vip)));
-            objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(resources::sbd_properties())));
-        }
-        objects
     }
 
     fn copy_data(&self) -> Vec<Step> {
