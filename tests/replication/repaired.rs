@@ -147,7 +147,7 @@ fn a_repair_that_nobody_agreed_to_or_that_was_interrupted_is_repeated(lab: &Lab)
     assert_eq!(lab.rows(N2).get(&520), Some(&0), "nothing is changed");
     let elsewhere = lab.call(N1).typed(&["repair", "n2"]).expect(3);
     assert!(
-        elsewhere.stderr.contains("type there: baton repair n2"),
+        elsewhere.stderr.contains("run on n2: baton repair n2"),
         "{elsewhere:#?}"
     );
     let unknown = lab.call(N1).typed(&["repair", "n4"]).expect(3);
