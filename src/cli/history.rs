@@ -7,12 +7,18 @@ use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::problems::unreadable_state;
 use crate::mysql::history::{self, Promotion};
+use crate::mysql::stored;
 use crate::output::shown;
 use crate::output::{self, Colour};
 use crate::sys::clock;
 
 pub(super) fn run(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {
     let mut promotions = history::read(&context.configuration, &context.resource.id);
+    // An epoch that its node has neither recorded nor serves in belongs to a promotion that has not succeeded.
+    let recorded = stored::history(&context.configuration, &context.resource.id).unwrap_or_default();
+    if context.primary().is_none() {
+        promotions.retain(|promotion| recorded.contains(promotion) || !context.is_ready(&promotion.to));
+    }
     promotions.reverse();
     promotions.truncate(count);
     let unreadable = unreadable_state(context);
@@ -25,32 +31,29 @@ pub(super) fn run(context: &ClusterContext, count: usize, json: bool) -> Result<
         output::say(&shown(&promotions)?);
         return Ok(health);
     }
-    if let Some(trouble) = unreadable {
-        trouble.print();
+    if let Some(problem) = unreadable {
+        problem.print();
     } else if promotions.is_empty() {
-        output::say("No node was ever promoted.");
+        output::say("No node has been promoted yet.");
     }
     promotions.iter().for_each(print);
     Ok(health)
 }
 
 fn print(promotion: &Promotion) {
-    let loss = match promotion.proven {
-        true => "nothing was lost",
-        false => "it is not proven that nothing was lost",
-    };
-    let loss = promotion.from.as_ref().map(|_| loss.to_owned());
-    let total = promotion.phases.last().map(|(millis, _)| after(*millis));
-    let all: Vec<String> = [Some(promotion.cause.clone()), loss, total]
-        .into_iter()
-        .flatten()
-        .collect();
+    let mut all = vec![promotion.cause.clone()];
+    match (&promotion.from, promotion.proven) {
+        (None, _) => {}
+        (Some(_), true) => all.push("nothing was lost".to_owned()),
+        (Some(_), false) => all.push("transactions may have been lost".to_owned()),
+    }
+    all.extend(promotion.downtime().map(seconds));
     let from = promotion.from.as_ref().filter(|from| **from != promotion.to);
     let who = from.map_or(promotion.to.clone(), |from| format!("{from} -> {}", promotion.to));
     let title = format!("{}  {who}  ", clock::local(&promotion.at));
     output::say_wrapped(&output::paint(Colour::Bold, &title), &all.join("; "));
     for (millis, phase) in &promotion.phases {
-        output::say(&format!("  {:>6}  {phase}", after(*millis)));
+        output::say(&format!("  {:>6}  {}", after(*millis), history::describe(phase)));
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use time::{Date, Month, OffsetDateTime, PrimitiveDateTime, Time};
 
 /// A line of the log that contains all of `words`, in this order, marks `phase`; what follows the last word is shown after `says`. `{db}`
-/// is the database resource.
+/// is the database resource. A word that ends in `{node}` is followed by the name of the node that the line is about.
 struct Rule {
     words: &'static [&'static str],
     phase: &'static str,
@@ -20,13 +20,18 @@ const fn rule(words: &'static [&'static str], phase: &'static str, says: &'stati
 }
 
 pub(crate) const WITHDRAWN: &str = "score withdrawn by ";
-pub(crate) const ASKED: &str = "a switchover is asked for by ";
+pub(crate) const ASKED: &str = "switchover requested by ";
 pub(crate) const LOST: &str = "a node is lost";
+const SERVING: &str = "primary's score set by ";
+const NODE: &str = "{node}";
 
 /// The first rule that fits a line counts.
 const RULES: &[Rule] = &[
     rule(&["Result of monitor operation for {db} on ", ": OK"], "", ""),
     rule(&["Result of monitor operation for {db} on ", ": Promoted"], "", ""),
+    // Pacemaker 2.1 writes results in lower case.
+    rule(&["Result of monitor operation for {db} on ", ": ok"], "", ""),
+    rule(&["Result of monitor operation for {db} on ", ": promoted"], "", ""),
     rule(&["Result of monitor operation for {db} on ", ": Cancelled"], "", ""),
     rule(
         &["Result of monitor operation for {db} on ", ": "],
@@ -43,11 +48,28 @@ const RULES: &[Rule] = &[
         "noticed",
         "the server is gone",
     ),
-    rule(&["Setting master-{db}[", "-> -INFINITY | from "], "noticed", WITHDRAWN),
-    rule(&["Setting master-{db}[", "-> 900000 | from "], "noticed", ASKED),
-    rule(&["pacemaker-controld", "state is now lost"], "noticed", LOST),
-    rule(&["Requesting fencing (reboot) targeting "], "fence asked", ""),
-    rule(&["pacemaker-fenced", "Operation 'reboot' targeting "], "fenced", ""),
+    rule(
+        &["Setting master-{db}[{node}", "-> -INFINITY | from "],
+        "noticed",
+        WITHDRAWN,
+    ),
+    rule(&["Setting master-{db}[{node}", "-> 900000 | from "], "noticed", ASKED),
+    rule(&["Setting master-{db}[{node}", "-> 100000 | from "], "serving", SERVING),
+    rule(
+        &["pacemaker-controld", "Node {node}", "state is now lost"],
+        "noticed",
+        LOST,
+    ),
+    rule(&["Requesting fencing (", ") targeting node {node}"], "fence asked", ""),
+    // Up to Pacemaker 2.1.5.
+    rule(&["Requesting fencing (", ") of node {node}"], "fence asked", ""),
+    rule(
+        &["pacemaker-fenced", "Operation 'reboot' targeting {node}"],
+        "fenced",
+        "",
+    ),
+    rule(&["pacemaker-fenced", "Operation 'off' targeting {node}"], "fenced", ""),
+    rule(&["baton-mysql({db})", "Pacemaker is demoting {node}"], "demoting", ""),
     rule(&["baton-floating-ip(", "stop ended with "], "address down", ""),
     rule(&["Result of demote operation for {db} on "], "demoted", ""),
     rule(&["phase kill server: "], "demoted", "server killed, "),
@@ -58,7 +80,7 @@ const RULES: &[Rule] = &[
     rule(&["phase open: "], "promoting", "opened, "),
     rule(&["Result of promote operation for {db} on "], "promoted", ""),
     rule(&["baton-floating-ip(", "start ended with "], "address up", ""),
-    rule(&["baton-mysql({db})", ": following "], "following", ""),
+    rule(&["baton-mysql({db})", ": following {node}"], "following", ""),
     rule(&["Result of start operation for {db} on "], "started", ""),
 ];
 
@@ -69,6 +91,8 @@ pub(crate) struct Mark {
     pub(crate) node: String,
     pub(crate) phase: &'static str,
     pub(crate) what: String,
+    /// The node that the line is about, if its rule names one.
+    pub(crate) subject: Option<String>,
 }
 
 /// The rules for one database resource.
@@ -77,7 +101,10 @@ pub(crate) struct Reader(Vec<(Vec<String>, &'static Rule)>);
 impl Reader {
     pub(crate) fn new(database: &str) -> Reader {
         let fill = |rule: &'static Rule| {
-            let words = rule.words.iter().map(|word| word.replace("{db}", database));
+            let words = rule
+                .words
+                .iter()
+                .map(|word| word.replace("{db}", database).replace(NODE, ""));
             (words.collect(), rule)
         };
         Reader(RULES.iter().map(fill).collect())
@@ -89,10 +116,10 @@ impl Reader {
     }
 
     fn read(&self, line: &str, node: &str, end: (i32, Month)) -> Option<Mark> {
-        let (rule, rest) = self
+        let (words, rule, rest) = self
             .0
             .iter()
-            .find_map(|(words, rule)| Some((rule, after(line, words)?)))?;
+            .find_map(|(words, rule)| Some((words, rule, after(line, words)?)))?;
         if rule.phase.is_empty() {
             return None;
         }
@@ -100,7 +127,10 @@ impl Reader {
         let rest = rest.split(" with no write delay").next().unwrap_or_default().trim();
         // "Result of ... on n1: OK": the node has a column of its own.
         let rest = rest.strip_prefix(&format!("{node}: ")).unwrap_or(rest);
+        let named_after = rule.words.iter().position(|word| word.ends_with(NODE));
+        let subject = named_after.and_then(|index| after(line, &words[..=index])?.split([']', ' ']).next());
         Some(Mark {
+            subject: subject.map(str::to_owned),
             at: stamp(line, end)?,
             node: node.to_owned(),
             phase: rule.phase,
@@ -117,8 +147,10 @@ pub(crate) fn merge(mut marks: Vec<Mark>) -> Vec<Mark> {
     marks.sort_by_key(|mark| mark.at);
     let mut said: BTreeMap<(&str, String), OffsetDateTime> = BTreeMap::new();
     marks.retain(|mark| {
-        let told_to_all = [LOST, WITHDRAWN, ASKED].iter().any(|news| mark.what.starts_with(news));
-        if !told_to_all && !["fenced", "fence asked"].contains(&mark.phase) {
+        let told_to_all = [LOST, WITHDRAWN, ASKED, SERVING]
+            .iter()
+            .any(|news| mark.what.starts_with(news));
+        if !told_to_all && !["fenced", "fence asked", "demoting"].contains(&mark.phase) {
             return true;
         }
         let before = said.insert((mark.phase, mark.what.clone()), mark.at);

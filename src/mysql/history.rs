@@ -13,6 +13,8 @@ use crate::sys::clock;
 
 /// How many are kept.
 const KEPT: usize = 20;
+/// `baton switchover` withdraws a request on which Pacemaker has not acted by then.
+pub(crate) const REQUEST_LASTS: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -29,19 +31,23 @@ pub(crate) struct Promotion {
     pub(crate) cause: String,
     /// Whether it was proven that no committed transaction was lost.
     pub(crate) proven: bool,
-    /// The timeline: milliseconds since the first phase, and a description.
+    /// The timeline: milliseconds since writes stopped, and a description.
     #[serde(default)]
     pub(crate) phases: Vec<(u64, String)>,
 }
 
 impl Promotion {
     /// The promotion that opened an epoch. `log` is that of the new primary, and ends soon after the promotion.
-    pub(crate) fn of(epoch: &Epoch, resource: &str, log: &str) -> Promotion {
-        let former = epoch.former.as_deref().unwrap_or_default();
+    pub(crate) fn of(epoch: &Epoch, previous: Option<&Promotion>, resource: &str, log: &str) -> Promotion {
         let marks = Reader::new(resource).marks(log, &epoch.node, clock::month());
-        let mut phases = phases(&marks, former);
-        phases.retain(|(_, phase)| epoch.proven || phase != PROVEN);
-        Promotion {
+        let (last_primary, marks) = last_move(&marks);
+        // Each promotion that failed half-way opened an epoch of its own, in which no node served.
+        let previous =
+            previous.filter(|it| it.epoch + 1 < epoch.number && last_primary.is_none_or(|node| node == it.to));
+        let former = last_primary.or(previous.map(|it| it.to.as_str()));
+        let mut phases = phases(marks, former.or(epoch.former.as_deref()));
+        phases.retain(|(_, phase)| epoch.proven || phase != Phase::Proven.stored());
+        let mut promotion = Promotion {
             epoch: epoch.number,
             at: epoch.opened_at.clone(),
             from: epoch.former.clone(),
@@ -49,56 +55,155 @@ impl Promotion {
             cause: epoch.cause.clone(),
             proven: epoch.proven,
             phases,
+        };
+        if let Some(previous) = previous.filter(|_| promotion.downtime().is_some()) {
+            promotion.from = Some(previous.to.clone());
+            promotion.cause = format!("promoted at attempt {}", epoch.number - previous.epoch);
+            promotion.proven = epoch.succeeds(previous.epoch);
         }
+        promotion
     }
 
-    /// How long it took, if `baton switchover` asked for it.
+    /// From when writes stopped until clients reached the new primary; none if the log did not show the beginning.
+    pub(crate) fn downtime(&self) -> Option<Duration> {
+        let ((_, first), (millis, _)) = (self.phases.first()?, self.phases.last()?);
+        let first = Phase::parse(first)?;
+        (first == Phase::Requested || first.stops_writes()).then(|| Duration::from_millis(*millis))
+    }
+
+    /// The downtime, if `baton switchover` requested the move.
     pub(crate) fn planned_pause(&self) -> Option<Duration> {
-        let ((_, cause), (millis, _)) = (self.phases.first()?, self.phases.last()?);
-        (cause == PLANNED).then(|| Duration::from_millis(*millis))
+        let (_, first) = self.phases.first()?;
+        self.downtime().filter(|_| first == Phase::Requested.stored())
     }
 }
 
-const PLANNED: &str = "a switchover was asked for";
-const PROVEN: &str = "nothing was missing";
-const PROMOTED: &str = "the new primary took writes";
-const REACHED: &str = "the address was there";
-
-/// What a mark means for a failover, and whether that may have been its cause. `former` was the primary before.
-fn meaning(mark: &Mark, former: &str) -> Option<(&'static str, bool)> {
-    let what = mark.what.as_str();
-    let meaning = match mark.phase {
-        "noticed" if what.starts_with(ASKED) => (PLANNED, true),
-        "noticed" if what.strip_prefix(WITHDRAWN) == Some(former) => ("the server had failed", true),
-        "noticed" if what == LOST => ("a node was lost", true),
-        "fence asked" => ("fencing was asked for", false),
-        "fenced" if what.ends_with(": OK") => ("the lost node was proven off", false),
-        "reported" => ("the replicas had reported", false),
-        "promoting" if what.starts_with("safety proven") => (PROVEN, false),
-        "promoted" => (PROMOTED, false),
-        "address up" if what.starts_with("0 ") => (REACHED, false),
-        _ => return None,
-    };
-    Some(meaning)
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Requested,
+    ServerFailed,
+    NodeLost,
+    Demoting,
+    FencingRequested,
+    Fenced,
+    Reported,
+    Proven,
+    Promoted,
+    AddressUp,
 }
 
-/// What led to the last promotion in a log: from what began it until clients reach the new primary.
-fn phases(marks: &[Mark], former: &str) -> Vec<(u64, String)> {
-    let steps = marks.iter().filter_map(|mark| Some((mark.at, meaning(mark, former)?)));
-    let steps: Vec<_> = steps.map(|(at, (phase, begins))| (at, phase, begins)).collect();
-    let Some(promoted) = steps.iter().rposition(|(_, phase, _)| *phase == PROMOTED) else {
+/// Each phase as it is stored, which other releases and `--json` rely on, and as it is shown.
+const PHASES: [(Phase, &str, &str); 10] = [
+    (Phase::Requested, "a switchover was asked for", "switchover requested"),
+    (Phase::ServerFailed, "the server had failed", "server failure detected"),
+    (Phase::NodeLost, "a node was lost", "node loss detected"),
+    (Phase::Demoting, "the demotion began", "demotion started"),
+    (Phase::FencingRequested, "fencing was asked for", "fencing requested"),
+    (Phase::Fenced, "the lost node was proven off", "node fenced"),
+    (
+        Phase::Reported,
+        "the replicas had reported",
+        "replica positions reported",
+    ),
+    (
+        Phase::Proven,
+        "nothing was missing",
+        "verified that no transaction is missing",
+    ),
+    (Phase::Promoted, "the new primary took writes", "new primary writable"),
+    (Phase::AddressUp, "the address was there", "virtual IP started"),
+];
+
+/// A stored phase in the words for a person.
+pub(crate) fn describe(stored: &str) -> &str {
+    let known = PHASES.iter().find(|(_, text, _)| *text == stored);
+    known.map_or(stored, |(_, _, shown)| shown)
+}
+
+impl Phase {
+    fn parse(stored: &str) -> Option<Phase> {
+        Some(PHASES.iter().find(|(_, text, _)| *text == stored)?.0)
+    }
+
+    fn stored(self) -> &'static str {
+        let known = PHASES.iter().find(|(phase, ..)| *phase == self);
+        known.map_or("", |(_, text, _)| text)
+    }
+
+    fn stops_writes(self) -> bool {
+        matches!(self, Phase::ServerFailed | Phase::NodeLost | Phase::Demoting)
+    }
+
+    /// What a mark means for a move away from `former`.
+    fn of(mark: &Mark, former: Option<&str>) -> Option<Phase> {
+        let (what, subject) = (mark.what.as_str(), mark.subject.as_deref());
+        Some(match mark.phase {
+            "noticed" if what.starts_with(ASKED) && subject == Some(&mark.node) => Phase::Requested,
+            "reported" => Phase::Reported,
+            "promoting" if what.starts_with("safety proven") => Phase::Proven,
+            "promoted" if what.eq_ignore_ascii_case("ok") => Phase::Promoted,
+            "address up" if what.starts_with("0 ") => Phase::AddressUp,
+            _ if subject.is_none() || subject != former => return None,
+            "noticed" if what.starts_with(WITHDRAWN) => Phase::ServerFailed,
+            "noticed" if what == LOST => Phase::NodeLost,
+            "demoting" => Phase::Demoting,
+            "fence asked" => Phase::FencingRequested,
+            "fenced" if what.contains(": OK") => Phase::Fenced,
+            _ => return None,
+        })
+    }
+}
+
+fn last(marks: &[Mark], phase: Phase) -> Option<usize> {
+    marks.iter().rposition(|mark| Phase::of(mark, None) == Some(phase))
+}
+
+/// Where the attempt begins that promoted this node last, and where it ends.
+fn last_attempt(marks: &[Mark]) -> Option<(usize, usize)> {
+    let promoted = last(marks, Phase::Promoted)?;
+    Some((last(&marks[..promoted], Phase::Reported).unwrap_or(promoted), promoted))
+}
+
+/// The last node that was seen serving before this one's promotion, and the marks since. Earlier marks belong to other moves.
+fn last_move(marks: &[Mark]) -> (Option<&str>, &[Mark]) {
+    let (attempt, _) = last_attempt(marks).unwrap_or_default();
+    let is_serving = |mark: &Mark| ["serving", "following"].contains(&mark.phase);
+    match marks[..attempt].iter().rposition(is_serving) {
+        Some(index) => (marks[index].subject.as_deref(), &marks[index..]),
+        None => (None, marks),
+    }
+}
+
+/// The phases of a move away from `former`. Each is listed once, however often Pacemaker started over.
+fn phases(marks: &[Mark], former: Option<&str>) -> Vec<(u64, String)> {
+    let Some((attempt, promoted)) = last_attempt(marks) else {
         return Vec::new();
     };
-    let begins = |index: usize| steps[index].2;
-    let first = (0..promoted).rfind(|index| begins(*index) && (*index == 0 || !begins(index - 1)));
-    let first = first.unwrap_or(promoted);
-    let reached = steps.get(promoted + 1).is_some_and(|(_, phase, _)| *phase == REACHED);
-    let own = &steps[first..=promoted + usize::from(reached)];
-    let since =
-        |at: time::OffsetDateTime| u64::try_from((at - steps[first].0).whole_milliseconds()).unwrap_or_default();
-    own.iter()
-        .map(|(at, phase, _)| (since(*at), (*phase).to_owned()))
-        .collect()
+    let stops_writes = |mark: &Mark| Phase::of(mark, former).is_some_and(Phase::stops_writes);
+    let start = marks[..promoted].iter().position(stops_writes).unwrap_or(attempt);
+    let began = marks[start].at;
+    let mut phases = Vec::new();
+    if last(&marks[..start], Phase::Requested).is_some_and(|index| began - marks[index].at <= REQUEST_LASTS) {
+        phases.push((0, Phase::Requested));
+    }
+    for (index, mark) in marks.iter().enumerate().skip(start) {
+        let Some(phase) = Phase::of(mark, former).filter(|phase| *phase != Phase::Requested) else {
+            continue;
+        };
+        if (index > promoted) != (phase == Phase::AddressUp) {
+            continue;
+        }
+        let millis = u64::try_from((mark.at - began).whole_milliseconds()).unwrap_or_default();
+        // The last attempt is the one that succeeded.
+        if matches!(phase, Phase::Reported | Phase::Proven) {
+            phases.retain(|(_, known)| *known != phase);
+        }
+        if !phases.iter().any(|(_, known)| *known == phase) {
+            phases.push((millis, phase));
+        }
+    }
+    let stored = |(millis, phase): (u64, Phase)| (millis, phase.stored().to_owned());
+    phases.into_iter().map(stored).collect()
 }
 
 /// Adds a promotion to those that are kept; none if it is there already.
@@ -115,65 +220,11 @@ pub(crate) fn with(mut kept: Vec<Promotion>, promotion: Promotion) -> Option<Vec
 pub(crate) fn read(configuration: &Configuration, resource: &str) -> Vec<Promotion> {
     let mut kept = stored::history(configuration, resource).unwrap_or_default();
     let epoch = stored::epoch(configuration, resource).unwrap_or_default();
-    let young = epoch.and_then(|epoch| with(kept.clone(), Promotion::of(&epoch, resource, "")));
+    let young = epoch.and_then(|epoch| with(kept.clone(), Promotion::of(&epoch, None, resource, "")));
     kept = young.unwrap_or(kept);
     kept
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const LOG: &str = "\
-Dec 19 09:00:00.000 n2 baton-floating-ip(db-ip)[7] info: start ended with 0 after 9 ms
-Dec 19 17:41:02.000 n2 pacemaker-attrd     [135] (update_attr_on_host) notice: Setting master-db[n1] in instance_attributes: 100000 -> -INFINITY | from n1 with no write delay
-Dec 19 17:41:02.300 n2 baton-mysql(db)[2204] info: phase report position: took 60 ms
-Dec 19 17:41:02.500 n2 pacemaker-controld  [137] (log_executor_event) notice: Result of promote operation for db on n2: OK | graph action
-Dec 19 17:41:02.700 n2 baton-floating-ip(db-ip)[9] info: start ended with 0 after 9 ms
-Dec 19 17:41:03.000 n2 baton-mysql(db)[2204] info: something else";
-
-    fn promotion(epoch: u64) -> Promotion {
-        Promotion {
-            epoch,
-            at: String::new(),
-            from: None,
-            to: "n2".to_owned(),
-            cause: String::new(),
-            proven: true,
-            phases: Vec::new(),
-        }
-    }
-
-    #[test]
-    fn the_phases_of_the_last_promotion_are_found_in_the_log() {
-        let marks = Reader::new("db").marks(LOG, "n2", (2026, time::Month::December));
-        let phases = phases(&marks, "n1");
-        let times: Vec<u64> = phases.iter().map(|(millis, _)| *millis).collect();
-        assert_eq!(times, [0, 300, 500, 700], "{phases:?}");
-        assert_eq!(phases[0].1, "the server had failed");
-    }
-
-    #[test]
-    fn only_a_proven_promotion_says_that_nothing_was_missing() {
-        let log = LOG.replace("phase report position", "phase prove");
-        for proven in [true, false] {
-            let epoch = Epoch {
-                proven,
-                former: Some("n1".to_owned()),
-                ..crate::mysql::decide::tests::epoch("n2", 2, "")
-            };
-            let phases = Promotion::of(&epoch, "db", &log).phases;
-            assert_eq!(phases.iter().any(|(_, phase)| phase == PROVEN), proven);
-        }
-    }
-
-    #[test]
-    fn the_last_twenty_are_kept_once() {
-        let mut kept = Vec::new();
-        for epoch in 1..30 {
-            kept = with(kept, promotion(epoch)).unwrap();
-        }
-        assert_eq!((kept.len(), kept[0].epoch), (KEPT, 10));
-        assert_eq!(with(kept, promotion(29)), None);
-    }
-}
+#[path = "history_tests.rs"]
+mod tests;

@@ -77,43 +77,58 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     }
     let resource = host.resource();
     match action {
-        Action::Start => {
-            reseed::files::check_whole(&config.datadir)?;
-            server::launch::check_host(context, &config)?;
-            let _lock = server::owner::take(&config.datadir, &context.instance)?;
-            actions::start::run(&resource)
-        }
-        Action::Monitor => {
-            if context.probe
-                && context.promotable
-                && let Err(error) = reseed::give::answer(context)
-            {
-                log::debug(&format!(
-                    "cannot check whether another node has requested a copy: {error}"
-                ));
-            }
-            let outcome = actions::unreadable::monitor(&host);
-            if let Err(error) = host.note_promotion() {
-                log::debug(&format!("cannot add the last promotion to the history yet: {error}"));
-            }
-            if !context.probe
-                && let Err(error) = host.show_health()
-            {
-                log::debug(&format!("cannot publish this node's health for crm_mon: {error}"));
-            }
-            if let Err(error) = host.rebuild_unasked() {
-                log::warning(&format!("cannot start the automatic rebuild of this node: {error}"));
-            }
-            outcome
-        }
+        Action::Start => start(context, &config, &host),
+        Action::Monitor => monitor(context, &config, &host),
         Action::Promote => {
             let _lock = host.lock(host::locks::Guarded::Role)?;
-            actions::unreadable::promote(&host)
+            best_effort(
+                "add a lost primary's promotion to the history",
+                host.note_lost_primary(),
+            );
+            let result = actions::unreadable::promote(&host);
+            if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
+                best_effort("remember the promotion for the history", host.mark_promoted());
+            }
+            result
         }
-        Action::Demote => actions::demote::run(&resource),
+        Action::Demote => {
+            let outcome = actions::demote::run(&resource)?;
+            best_effort("add the last promotion to the history", host.note_short_epoch());
+            Ok(outcome)
+        }
         Action::Notify => actions::unreadable::notify(&host),
         Action::ReloadAgent => actions::reload::run(&resource),
         Action::ValidateAll | Action::Stop | Action::MetaData => Ok(Outcome::SUCCESS),
+    }
+}
+
+fn start(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome> {
+    reseed::files::check_whole(&config.datadir)?;
+    server::launch::check_host(context, config)?;
+    let _lock = server::owner::take(&config.datadir, &context.instance)?;
+    actions::start::run(&host.resource())
+}
+
+fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome> {
+    // Commands on other nodes reach this agent through a probe.
+    if context.probe && context.promotable {
+        best_effort("answer a request for a copy", reseed::give::answer(context));
+    }
+    let outcome = actions::unreadable::monitor(host);
+    best_effort("add the last promotion to the history", host.note_promotion());
+    if !context.probe {
+        best_effort("publish this node's health for crm_mon", host.show_health());
+    }
+    if let Err(error) = host.rebuild_unasked() {
+        log::warning(&format!("cannot start the automatic rebuild of this node: {error}"));
+    }
+    outcome
+}
+
+/// For work that must not change the result of an action.
+fn best_effort(purpose: &str, result: Result<()>) {
+    if let Err(error) = result {
+        log::debug(&format!("cannot {purpose}: {error}"));
     }
 }
 

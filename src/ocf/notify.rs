@@ -93,6 +93,11 @@ impl Notify {
             .collect()
     }
 
+    /// The nodes that this transition demotes.
+    pub(crate) fn demoted(&self) -> &[String] {
+        &self.demote
+    }
+
     /// Whether this transition promotes `node`.
     pub(crate) fn promotes(&self, node: &str) -> bool {
         self.promote.iter().any(|promoted| promoted == node)

@@ -71,9 +71,9 @@ fn event(entry: &Entry) -> Option<String> {
             what.strip_prefix(crate::marks::WITHDRAWN)?
         ),
         "fenced" => format!("{} is fenced", what.split_whitespace().next()?),
-        "demoted" if what == "OK" => format!("{node} is demoted"),
+        "demoted" if what.eq_ignore_ascii_case("ok") => format!("{node} is demoted"),
         "promoting" if what.starts_with("safety proven") => format!("{node} proves that it has every commit"),
-        "promoted" if what == "OK" => format!("{node} is promoted"),
+        "promoted" if what.eq_ignore_ascii_case("ok") => format!("{node} is promoted"),
         "address up" if what.starts_with("0 ") => format!("the floating IP is up on {node}"),
         _ => return None,
     })

@@ -148,6 +148,10 @@ fn replicas_changed(resource: &Resource<'_>) -> Result<()> {
 
 /// A restored old configuration often moves the primary: the epoch must be right before that.
 fn before_demotion(resource: &Resource<'_>) -> Result<()> {
+    // The successor's history counts the downtime from this line.
+    for node in resource.context.notify.demoted() {
+        log::info(&format!("Pacemaker is demoting {node}"));
+    }
     resource.audit_files();
     let record = resource.store.record()?;
     if record.role == Role::Primary

@@ -7,13 +7,15 @@ use super::{Host, unreadable_option};
 use crate::error::Result;
 use crate::mysql::history::{Promotion, with};
 use crate::mysql::node::{ClusterState, Store};
-use crate::mysql::state::{Role, format};
+use crate::mysql::state::{Epoch, Role, format};
 use crate::sys::files;
 
 /// The addresses have followed by then, and the log has all of it.
 const SETTLED: Duration = Duration::from_secs(5);
-/// As much of the log as a failover fills.
-const TAIL: u64 = 256 * 1024;
+/// How much of the log is read for each attempt at a promotion, which fills about 150 KB.
+const TAIL: u64 = 1 << 20;
+/// The mark with the last epoch whose promotion succeeded here.
+const PROMOTED: &str = "promoted";
 
 impl Host<'_> {
     pub(crate) fn history(&self) -> Result<Vec<Promotion>> {
@@ -29,33 +31,65 @@ impl Host<'_> {
         self.set_option(&self.fact("history"), &entries)
     }
 
-    /// Called by each monitor of a primary. Does something once for each promotion.
+    /// Called by each monitor of a primary. Writes each promotion once.
     ///
     /// # Errors
-    /// When the cluster cannot be told. The next monitor tries again.
+    /// When the CIB cannot be written. The next monitor tries again.
     pub(crate) fn note_promotion(&self) -> Result<()> {
         let record = self.record()?;
         let Some(epoch) = record.epoch.filter(|_| record.role == Role::Primary) else {
             return Ok(());
         };
+        if self.unchanged_for("promotion", &epoch.number.to_string())? < SETTLED {
+            return Ok(());
+        }
+        self.note_own(&epoch)
+    }
+
+    /// A promotion that fails half-way opens an epoch too, and does not belong in the history.
+    pub(crate) fn mark_promoted(&self) -> Result<()> {
+        self.mark_as(PROMOTED, &self.record()?.last_opened().to_string())
+    }
+
+    /// Called after a demotion, which may come before a monitor has written the promotion.
+    pub(crate) fn note_short_epoch(&self) -> Result<()> {
+        match self.record()?.epoch {
+            Some(epoch) if self.is_marked(PROMOTED, &epoch.number.to_string())? => self.note_own(&epoch),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Called before a promotion overwrites the epoch: its primary may have been lost before it wrote its own entry.
+    pub(crate) fn note_lost_primary(&self) -> Result<()> {
+        let fenced = self.context.notify.stopped();
+        if fenced.is_empty() {
+            return Ok(());
+        }
+        match self.epoch()? {
+            Some(epoch) if fenced.contains(&epoch.node) => self.add_to_history(&epoch, None),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    fn note_own(&self, epoch: &Epoch) -> Result<()> {
         let number = epoch.number.to_string();
-        let settled = self.unchanged_for("promotion", &number)? >= SETTLED;
-        if !settled || self.is_marked("history", &number)? {
+        // The CIB has another epoch after a rollback, or if the last change did not arrive.
+        if self.is_marked("history", &number)? || self.epoch()?.is_none_or(|known| known.number != epoch.number) {
             return Ok(());
         }
-        // Somebody restored an old configuration, or the last change did not arrive.
-        if self.epoch()?.is_none_or(|known| known.number != epoch.number) {
-            return Ok(());
-        }
-        // Without it only the times of the phases are missing.
-        let log = self
-            .context
-            .log_file()
-            .and_then(|path| files::tail(Path::new(path), TAIL).ok());
-        let promotion = Promotion::of(&epoch, self.instance(), &log.unwrap_or_default());
-        if let Some(all) = with(self.history()?, promotion) {
-            self.store_history(&all)?;
-        }
+        self.add_to_history(epoch, self.context.log_file())?;
         self.mark_as("history", &number)
+    }
+
+    /// Without a log, only the phases are missing.
+    fn add_to_history(&self, epoch: &Epoch, log_file: Option<&str>) -> Result<()> {
+        let kept = self.history()?;
+        let attempts = kept.last().map_or(1, |last| epoch.number.saturating_sub(last.epoch));
+        let log = log_file.and_then(|path| files::tail(Path::new(path), TAIL * attempts.clamp(1, 16)).ok());
+        let promotion = Promotion::of(epoch, kept.last(), self.instance(), &log.unwrap_or_default());
+        match with(kept, promotion) {
+            Some(all) => self.store_history(&all),
+            None => Ok(()),
+        }
     }
 }
