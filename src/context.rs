@@ -10,8 +10,9 @@ use crate::error::{Error, Result};
 use crate::mysql::AGENT;
 use crate::mysql::admin::overview::Overview;
 use crate::ocf::env::Env;
-use crate::sys::clock;
 use crate::sys::deadline::Deadline;
+use crate::sys::parallel::both;
+use crate::sys::{clock, process};
 
 /// How long a command may take to look at the cluster, whatever does not answer.
 pub(crate) const LOOK: Duration = Duration::from_secs(2);
@@ -19,7 +20,7 @@ pub(crate) const LOOK: Duration = Duration::from_secs(2);
 pub(crate) const PATIENT: Duration = Duration::from_secs(20);
 /// How long one of Pacemaker's tools may take.
 const CALL: Duration = Duration::from_secs(10);
-/// The longest that a server is waited for.
+/// The longest that a server is waited for, and the least that a running Pacemaker is.
 const LONGEST: Duration = Duration::from_secs(5);
 /// What Pacemaker writes in words.
 const INFINITY: i64 = 1_000_000;
@@ -43,6 +44,8 @@ pub(crate) struct ClusterContext {
     pub(crate) configuration: Configuration,
     /// What Pacemaker says; why it does not answer on this node.
     pub(crate) cluster: Result<Status>,
+    /// Whether `pacemakerd` is running here. If it does not respond all the same, it is busy.
+    pub(crate) pacemaker_runs: bool,
     pub(crate) votes: Option<Votes>,
     /// The database.
     pub(crate) resource: Resource,
@@ -65,15 +68,13 @@ impl ClusterContext {
         choose: impl Fn(&Configuration) -> Result<Resource>,
     ) -> Result<ClusterContext> {
         let env = Env::from_process();
-        let tools = Tools::new(env.sbin_dir(), Deadline::after(limit));
-        let (cluster, configuration, votes) = std::thread::scope(|scope| {
-            let status = scope.spawn(|| Status::ask(&tools));
-            let votes = scope.spawn(|| Votes::ask(&tools));
-            let configuration = Configuration::ask(&tools);
-            let lost = || Err(Error::State("the question ended too early".to_owned()));
-            let status = status.join().unwrap_or_else(|_| lost());
-            (status, configuration, votes.join().ok().and_then(Result::ok))
-        });
+        let pacemaker_runs = process::named("pacemakerd").is_some();
+        let limit_of_tools = if pacemaker_runs { limit.max(LONGEST) } else { limit };
+        let tools = Tools::new(env.sbin_dir(), Deadline::after(limit_of_tools));
+        let ((cluster, votes), configuration) = both(
+            || both(|| Status::ask(&tools), || Votes::ask(&tools).ok()),
+            || Configuration::ask(&tools),
+        );
         let configuration = configuration.or_else(|_| Configuration::on_disk())?;
         let own_name = votes.and_then(|votes| configuration.node_numbered(votes.own_id));
         Ok(ClusterContext {
@@ -82,6 +83,7 @@ impl ClusterContext {
             own_name: own_name
                 .or_else(|| tools.own_name().ok())
                 .unwrap_or_else(clock::host_name),
+            pacemaker_runs,
             votes,
             tools,
             configuration,
@@ -156,28 +158,6 @@ impl ClusterContext {
         self.addresses().iter().all(|address| self.runs_on(&address.id, node))
     }
 
-    /// Why Pacemaker would not promote a node, whatever data it has.
-    pub(crate) fn held_back(&self, node: &str) -> Option<&'static str> {
-        let status = self.cluster.as_ref().ok()?;
-        let known = status.node(node)?;
-        let mut instances = status.of(&self.resource.id);
-        let instance = instances.find(|instance| instance.nodes.iter().any(|name| name == node));
-        let role = self.resource.meta.get("target-role").map_or("", String::as_str);
-        if status.maintenance || known.maintenance {
-            Some("it is in maintenance mode")
-        } else if !self.is_ready(node) {
-            Some("Pacemaker starts nothing there")
-        } else if instance.is_some_and(|instance| !instance.managed || instance.blocked) {
-            Some("Pacemaker does not look after its server")
-        } else if ["stopped", "unpromoted", "slave"].contains(&role.to_ascii_lowercase().as_str()) {
-            Some("somebody has set target-role of the resource")
-        } else {
-            self.score(node)
-                .is_some_and(|score| score < 0)
-                .then_some("its agent advises against it")
-        }
-    }
-
     /// Why Pacemaker could not start the server of a node. It does not try again before a clean-up.
     pub(crate) fn start_failure(&self, node: &str) -> Option<&str> {
         let failures = &self.cluster.as_ref().ok()?.failures;
@@ -213,6 +193,19 @@ impl ClusterContext {
     pub(crate) fn set_score(&self, node: &str, score: &str) -> Result<()> {
         let name = format!("master-{}", self.resource.id);
         self.change("attrd_updater", &["--node", node, "--name", &name, "--update", score])
+    }
+
+    /// Makes Pacemaker probe a node, whose agent then answers the requests of other nodes.
+    ///
+    /// # Errors
+    /// When Pacemaker refuses.
+    pub(crate) fn probe(&self, node: &str) -> Result<()> {
+        // In the middle of a notification there, Pacemaker forgets that action, and sleeps for a second.
+        self.await_idle(Duration::from_secs(3));
+        self.change(
+            "crm_resource",
+            &["--refresh", "--resource", &self.resource.id, "--node", node],
+        )
     }
 
     /// Runs one of Pacemaker's tools that changes something.
@@ -353,11 +346,15 @@ fn database(configuration: &Configuration, wanted: Option<&str>) -> Result<Resou
     }
     match (found.len(), wanted) {
         (1, _) => Ok(found.remove(0)),
-        (0, None) => Err(Error::State(format!("this cluster has no resource of {agent}"))),
-        (0, Some(wanted)) => Err(Error::State(format!(
-            "no resource {wanted} of {agent}; there are: {names}"
+        (0, None) => Err(Error::State(format!(
+            "this cluster has no {agent} resource: run `baton setup` to create one"
         ))),
-        _ => Err(Error::State(format!("which one? --resource NAME, one of: {names}"))),
+        (0, Some(wanted)) => Err(Error::State(format!(
+            "there is no {agent} resource named {wanted}; available: {names}"
+        ))),
+        _ => Err(Error::State(format!(
+            "this cluster has several databases: add --resource NAME, with one of: {names}"
+        ))),
     }
 }
 
@@ -382,6 +379,7 @@ mod tests {
                 instances: vec![instance],
                 ..Status::default()
             }),
+            pacemaker_runs: true,
             votes: None,
             resource: database(&configuration, None).unwrap(),
             patience: Duration::ZERO,

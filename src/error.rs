@@ -52,6 +52,9 @@ pub(crate) enum Error {
     /// The world is not as it must be after acting, or forbids going on; the text says what, where and what to do.
     #[error("{0}")]
     State(String),
+    /// The server cannot start until its data is copied from another node.
+    #[error("{0}")]
+    NeedsRebuild(String),
     #[error("{context}: {source}")]
     During { context: String, source: Box<Error> },
 }

@@ -17,7 +17,9 @@ const FILE_LINES: usize = 400;
 const FUNCTION_LINES: usize = 70;
 const SLICES: [&str; 3] = ["mysql", "floating_ip", "fence"];
 /// Everything that decides: the same input gives the same answer.
-const PURE: [&str; 17] = [
+const PURE: [&str; 19] = [
+    "src/health/",
+    "src/mysql/admin/overview.rs",
     "src/mysql/config/mod.rs",
     "src/mysql/decide/",
     "src/mysql/dialect/",

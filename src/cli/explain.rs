@@ -5,9 +5,11 @@ use serde::Serialize;
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
+use crate::health::backlog::transactions;
 use crate::health::problems::cure_command;
-use crate::health::summary::{Row, Summary, summarize};
-use crate::mysql::admin::overview::{Cure, Member, Overview, Takeover};
+use crate::health::service::Service;
+use crate::health::summary::{Role, Row, Summary, summarize};
+use crate::mysql::admin::overview::{Cure, Member, Overview};
 use crate::output::shown;
 use crate::output::{self, Colour};
 
@@ -18,7 +20,8 @@ pub(super) struct Explanation {
     /// Node name.
     node: String,
     /// The same values as `.nodes[].role` of `baton status`.
-    role: &'static str,
+    #[cfg_attr(test, schemars(with = "String"))]
+    role: Role,
     /// The explanation for people; the wording may change.
     sentences: Vec<String>,
     /// Suggested commands, best first.
@@ -31,25 +34,12 @@ pub(super) fn run(context: &ClusterContext, node: Option<&str>, json: bool) -> R
     }
     let overview = context.overview()?;
     let summary = summarize(context, &overview);
-    let is_ill = |row: &&Row| {
-        summary
-            .problems
-            .iter()
-            .any(|problem| problem.node.as_ref() == Some(&row.node))
-    };
     let is_meant = |row: &&Row| match node {
         Some(node) => row.node == node,
-        None => summary.primary.is_none() || is_ill(row),
+        None => summary.primary.is_none() || summary.problems_of(&row.node).next().is_some(),
     };
     let rows = summary.nodes.iter().filter(is_meant);
-    let primary = summary.primary.as_deref();
-    let waiting = match primary.is_some_and(|primary| context.is_ready(primary)) {
-        true => Vec::new(),
-        false => overview.waiting_for_consent(),
-    };
-    let explanations: Vec<Explanation> = rows
-        .map(|row| explain(context, &overview, &summary, row, &waiting))
-        .collect();
+    let explanations: Vec<Explanation> = rows.map(|row| explain(&overview, &summary, row)).collect();
     if json {
         output::say(&shown(&explanations)?);
         return Ok(summary.state);
@@ -60,64 +50,48 @@ pub(super) fn run(context: &ClusterContext, node: Option<&str>, json: bool) -> R
     for explanation in &explanations {
         print(explanation);
     }
+    for problem in summary.problems.iter().filter(|problem| problem.node.is_none()) {
+        output::say("");
+        problem.print();
+    }
     Ok(summary.state)
 }
 
-/// `waiting`: what needs somebody's consent to be promoted.
-fn explain(
-    context: &ClusterContext,
-    overview: &Overview,
-    summary: &Summary,
-    row: &Row,
-    waiting: &[(&str, String)],
-) -> Explanation {
-    let primary = summary.primary.as_deref();
-    let member = overview.member(&row.node);
-    let mut sentences = vec![in_words(row)];
+fn explain(overview: &Overview, summary: &Summary, row: &Row) -> Explanation {
+    let (node, primary) = (row.node.as_str(), summary.primary.as_deref());
+    let mut sentences = vec![describe(row)];
     let mut next = Vec::new();
-    let mut troubles = summary.problems.iter();
-    let trouble = troubles.find(|trouble| trouble.node.as_ref() == Some(&row.node));
-    let found = member.and_then(|member| member.condition.as_ref());
-    let is_news = |problem: &str| found.is_none_or(|found| found.reason != problem);
-    let role_says_it = ["paused", "off", "lost"].contains(&row.role);
-    if let Some(trouble) = trouble.filter(|trouble| is_news(&trouble.problem)) {
-        sentences.extend((!role_says_it).then(|| format!("What is wrong: {}.", trouble.problem)));
-        next.extend(trouble.next.clone());
+    for problem in summary.problems_of(node) {
+        sentences.push(format!("Problem: {}", with_full_stop(&problem.problem)));
+        next.extend(
+            problem
+                .next
+                .clone()
+                .filter(|command| !command.starts_with("baton explain")),
+        );
     }
-    if let Some(condition) = member.and_then(|member| member.condition.as_ref()) {
-        sentences.push(format!("Its agent says: {}.", condition.reason));
-        if primary.is_none() && overview.has_diverged(&row.node) {
-            next.push(format!("baton standby {}", row.node));
-        } else if primary.is_some() || condition.cure != Some(Cure::Rebuild) {
-            next.extend(condition.cure.map(|cure| cure_command(cure, &row.node)));
-        }
-    }
-    let serving = primary.and_then(|primary| overview.member(primary));
-    if let Some((member, primary)) = member
-        .zip(serving)
-        .filter(|(member, primary)| member.node != primary.node)
+    if let Some(member) = overview.member(node).filter(|_| primary != Some(node))
+        && let Some(primary) = primary.and_then(|primary| overview.member(primary))
     {
         sentences.extend(difference(member, primary));
     }
-    let others: Vec<&str> = primary.into_iter().filter(|primary| *primary != row.node).collect();
-    let outlook = overview
-        .without(&others)
-        .into_iter()
-        .find(|(node, _)| *node == row.node);
-    if let Some((_, outlook)) = outlook.filter(|_| primary != Some(&row.node)) {
-        let sentence = match context.held_back(&row.node) {
-            Some(why) if !matches!(outlook, Takeover::Refused(_)) => format!("It is not promoted: {why}."),
-            _ => would_take_over(&row.node, others.first().copied(), &outlook),
-        };
-        // Without a primary, the agent has just said the same.
-        let reason = member
-            .and_then(|member| Some(member.condition.as_ref()?.reason.as_str()))
-            .unwrap_or_default();
-        let is_said = matches!(&outlook, Takeover::Refused(refusal) if reason.starts_with(&refusal.to_string()));
-        sentences.extend(Some(sentence).filter(|_| !is_said));
+    if let Some(candidate) = summary.candidates.iter().find(|candidate| candidate.node == node) {
+        let when = primary.map_or(String::new(), |primary| format!("If {primary} were lost now, "));
+        match &candidate.obstacle {
+            Some(reason) if sentences.iter().any(|said| said.contains(reason)) => {
+                sentences.push(format!("{when}{node} could not be promoted."));
+            }
+            Some(reason) => sentences.push(format!("{when}{node} could not be promoted: {reason}.")),
+            None if candidate.is_proven => sentences.push(format!("{when}{node} could take over without data loss.")),
+            None => sentences.push(format!(
+                "{when}{node} could take over, but may lack recent transactions."
+            )),
+        }
     }
-    let waits = waiting.iter().any(|(node, _)| *node == row.node);
-    next.extend(waits.then(|| cure_command(Cure::AcceptLoss, &row.node)));
+    let needs_primary = primary.is_none() || summary.service == Service::PrimaryLost;
+    if needs_primary && overview.waiting_for_consent().iter().any(|(name, _)| *name == node) {
+        next.push(cure_command(Cure::AcceptLoss, node));
+    }
     next.dedup();
     Explanation {
         node: row.node.clone(),
@@ -127,40 +101,34 @@ fn explain(
     }
 }
 
-fn would_take_over(node: &str, lost: Option<&str>, outlook: &Takeover) -> String {
-    let lost = lost
-        .map(|primary| format!("If {primary} were lost now, "))
-        .unwrap_or_default();
-    match outlook {
-        Takeover::Safe => format!("{lost}{node} could take over, and nothing would be lost."),
-        Takeover::Unproven => format!("{lost}{node} could take over, and what was written last may be lost."),
-        Takeover::Refused(reason) => format!("{lost}{node} would refuse to take over: {reason}."),
-    }
+fn with_full_stop(text: &str) -> String {
+    format!("{}.", text.trim_end_matches([':', '.']))
 }
 
-fn in_words(row: &Row) -> String {
-    let node = &row.node;
-    match row.role {
-        "primary" => format!("{node} is primary."),
-        "quarantined" => format!("{node} is quarantined: it serves nobody and is not promoted."),
-        "paused" => format!("{node} is paused: its server is stopped until `baton unstandby {node}`."),
-        "waits" => format!("{node} follows no primary."),
-        "off" => format!("{node} is off, or Pacemaker does not run there."),
-        "lost" => format!("{node} is lost, and must be proven off before anything goes on."),
-        "writable" => format!("{node} accepts writes although it is not the primary."),
-        "no answer" => format!("The database of {node} does not answer."),
-        _ if row.acknowledges => format!("{node} is a replica and acknowledges what is written."),
-        _ => format!("{node} is a replica and does not acknowledge: commits do not wait for it."),
-    }
+fn describe(row: &Row) -> String {
+    let state = match row.role {
+        Role::Primary => "is primary",
+        Role::Replica if row.acknowledges => "is a semi-sync replica",
+        Role::Replica => "is an asynchronous replica: commits do not wait for it",
+        Role::Quarantined => "is quarantined: it does not serve clients and is not promoted",
+        Role::Writable => "is writable although it is not the primary",
+        Role::Detached => "does not replicate from any primary",
+        Role::Unreachable => "is online, but its database server is unreachable",
+        Role::Standby => "is in standby: its server is stopped",
+        Role::Joining => "is joining the cluster",
+        Role::Offline => "is offline",
+        Role::Lost => "is lost and must be fenced before the cluster continues",
+    };
+    format!("{} {state}.", row.node)
 }
 
 /// What each of two servers has that the other one lacks.
 fn difference(member: &Member, primary: &Member) -> Vec<String> {
     let (node, primary_node) = (&member.node, &primary.node);
     let own = Overview::surplus(member, primary);
-    let own = own.map(|position| format!("{node} has transactions that {primary_node} lacks: up to {position}."));
+    let own = own.map(|position| format!("{node} has transactions that {primary_node} lacks, up to {position}."));
     let behind = Overview::distance(member, primary).filter(|count| *count > 0);
-    let behind = behind.map(|count| format!("{node} has yet to execute {count} transactions of {primary_node}."));
+    let behind = behind.map(|count| format!("{node} is {} behind {primary_node}.", transactions(count)));
     own.into_iter().chain(behind).collect()
 }
 
@@ -173,7 +141,7 @@ fn print(explanation: &Explanation) {
     for command in &explanation.next {
         let last = *command == cure_command(Cure::AcceptLoss, &explanation.node);
         let when = if last {
-            "Only if what is missing is lost for good:"
+            "Only if the missing data is permanently lost:"
         } else {
             "Next:"
         };

@@ -84,8 +84,11 @@ impl Configuration {
     /// When it never had one.
     pub(crate) fn on_disk() -> Result<Configuration> {
         let bytes = files::read(Path::new(ON_DISK))?;
-        let bytes = bytes
-            .ok_or_else(|| Error::State(format!("this node is not part of a cluster ({ON_DISK} does not exist)")))?;
+        let bytes = bytes.ok_or_else(|| {
+            Error::State(format!(
+                "this node is not part of a cluster ({ON_DISK} does not exist): run `baton setup` to create one"
+            ))
+        })?;
         Configuration::parse(&String::from_utf8_lossy(&bytes), ON_DISK)
     }
 

@@ -30,7 +30,7 @@ fn detection_seconds(context: &ClusterContext) -> u64 {
 pub(crate) fn estimate(seconds: Option<u64>) -> String {
     match seconds {
         Some(seconds) => format!("Estimated failover time: {seconds} s, plus fencing if the node is lost."),
-        None => "Estimated failover time: unknown until the backlog's progress can be measured.".to_owned(),
+        None => "Estimated failover time: unknown until the replica makes progress on its backlog.".to_owned(),
     }
 }
 

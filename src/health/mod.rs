@@ -1,8 +1,16 @@
 //! The health of a cluster: one verdict for every command that reports it or depends on it.
+//!
+//! A `ClusterContext` and an `Overview` are the snapshot. [`summary::summarize`] turns them into the verdict without any I/O, and
+//! `text.rs` prints that.
 
 pub(crate) mod backlog;
+pub(crate) mod failover;
 pub(crate) mod problems;
+mod server_problems;
+pub(crate) mod service;
 pub(crate) mod summary;
+#[cfg(test)]
+mod tests;
 pub(crate) mod text;
 
 use serde::{Deserialize, Serialize};

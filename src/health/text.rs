@@ -1,6 +1,7 @@
 //! The status as text.
 
-use super::summary::{Row, Summary};
+use super::problems::Problem;
+use super::summary::{Role, Row, Summary};
 use super::{Health, backlog};
 use crate::output::{self, Colour};
 
@@ -13,11 +14,11 @@ pub(crate) fn print(summary: &Summary) {
     for line in &summary.summary {
         output::say_painted(colour, line);
     }
-    if let Some(estimate) = &summary.estimate {
-        output::say(estimate);
+    if summary.service.is_writable() && !summary.failover.successors.is_empty() {
+        output::say_wrapped("", &backlog::estimate(summary.failover_seconds));
     }
     output::say("");
-    let header = ["NODE", "ROLE", "ACKNOWLEDGES", "BEHIND"].map(str::to_owned).to_vec();
+    let header = ["NODE", "ROLE", "SEMI-SYNC", "LAG"].map(str::to_owned).to_vec();
     let rows = summary.nodes.iter().map(cells);
     output::table(&std::iter::once(header).chain(rows).collect::<Vec<_>>());
     for row in &summary.nodes {
@@ -32,17 +33,39 @@ pub(crate) fn print(summary: &Summary) {
     }
 }
 
+impl Problem {
+    pub(crate) fn print(&self) {
+        let place = self.node.as_deref().map(|node| format!("{node}: ")).unwrap_or_default();
+        output::say_wrapped(&place, &self.problem);
+        for command in self.next.iter().flat_map(|next| next.lines()) {
+            output::say(&format!("    {command}"));
+        }
+    }
+}
+
 fn cells(row: &Row) -> Vec<String> {
     let acknowledges = match (row.role, row.acknowledges) {
-        ("replica" | "quarantined", true) => "yes",
-        ("replica" | "quarantined", false) => "no",
+        (Role::Replica | Role::Quarantined, true) => "yes",
+        (Role::Replica | Role::Quarantined, false) => "no",
         _ => "-",
     };
     let behind = match (row.seconds_behind, row.transactions_behind) {
         (Some(seconds), Some(count)) if count > 0 => format!("{seconds} s, {}", backlog::transactions(count)),
         (Some(seconds), _) => format!("{seconds} s"),
-        (None, Some(count)) if row.role != "primary" => backlog::transactions(count),
+        (None, Some(count)) if row.role != Role::Primary => backlog::transactions(count),
         _ => "-".to_owned(),
     };
-    vec![row.node.clone(), row.role.to_owned(), acknowledges.to_owned(), behind]
+    let role = match row.role {
+        Role::Primary => "primary",
+        Role::Replica => "replica",
+        Role::Quarantined => "quarantined",
+        Role::Writable => "writable",
+        Role::Detached => "detached",
+        Role::Unreachable => "unreachable",
+        Role::Standby => "standby",
+        Role::Joining => "joining",
+        Role::Offline => "offline",
+        Role::Lost => "lost",
+    };
+    vec![row.node.clone(), role.to_owned(), acknowledges.to_owned(), behind]
 }

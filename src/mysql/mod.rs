@@ -29,6 +29,7 @@ use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use agent::host::{self, Host};
 use agent::{actions, readings, upgrade};
 use config::Config;
+use state::FailedAction;
 
 pub(crate) const AGENT: Agent = Agent {
     name: "mysql",
@@ -77,7 +78,11 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     }
     let resource = host.resource();
     match action {
-        Action::Start => start(context, &config, &host),
+        Action::Start => {
+            let result = start(context, &config, &host);
+            host.note_result(FailedAction::Start, &result);
+            result
+        }
         Action::Monitor => monitor(context, &config, &host),
         Action::Promote => {
             let _lock = host.lock(host::locks::Guarded::Role)?;
@@ -89,6 +94,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
                 best_effort("remember the promotion for the history", host.mark_promoted());
             }
+            host.note_result(FailedAction::Promote, &result);
             result
         }
         Action::Demote => {
@@ -118,6 +124,7 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
     best_effort("add the last promotion to the history", host.note_promotion());
     if !context.probe {
         best_effort("publish this node's health for crm_mon", host.show_health());
+        best_effort("withdraw an old failure", host.expire_failure());
     }
     if let Err(error) = host.rebuild_unasked() {
         log::warning(&format!("cannot start the automatic rebuild of this node: {error}"));

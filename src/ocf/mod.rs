@@ -256,6 +256,7 @@ impl Error {
             | Error::Unexpected { .. }
             | Error::Kernel { .. }
             | Error::Unreadable { .. }
+            | Error::NeedsRebuild(_)
             | Error::State(_) => OcfCode::ErrGeneric,
         }
     }

@@ -1,6 +1,6 @@
 //! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::Answer;
 use super::standby::{pause_now, resume};
@@ -11,9 +11,6 @@ use crate::mysql::admin::overview::{Cure, Member, Overview, Position};
 use crate::mysql::reseed::{self, OldData};
 use crate::output::{self, Bar, confirm};
 use crate::remote;
-
-/// How long the rest of a pause may keep Pacemaker busy.
-const IDLE: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Options {
@@ -236,15 +233,7 @@ fn hindrance(context: &ClusterContext, overview: &Overview, node: &str, old: boo
 fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldData) -> Result<()> {
     let began = Instant::now();
     let mut bar = Bar::new(&format!("{from} -> {node}"));
-    // A probe: the agent of that node looks for what is asked of it.
-    let call = || {
-        // In the middle of a notification there, Pacemaker forgets that action, and sleeps for a second.
-        context.await_idle(IDLE);
-        context.change(
-            "crm_resource",
-            &["--refresh", "--resource", &context.resource.id, "--node", from],
-        )
-    };
+    let call = || context.probe(from);
     let mut tell = |progress: reseed::Progress| bar.show(progress.done, progress.total);
     let copied = reseed::replace(&context.resource, node, from, old, &call, &mut tell);
     bar.close();

@@ -8,6 +8,8 @@ use super::switchover::{self, carry_out, plan};
 use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::health::problems::Problem;
+use crate::health::summary::summarize;
 use crate::output::{self, confirm};
 use crate::sys::deadline::Deadline;
 
@@ -105,15 +107,15 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
     output::say(&format!("Starting the server on {node}, as a replica of the primary."));
     let failure = Deadline::after(START).poll(&format!("startup of the server on {node}"), STEP, || {
         context.refresh()?;
-        if let Some(reason) = context.start_failure(node) {
-            return Ok(Some(Some(reason.to_owned())));
-        }
         let overview = context.overview()?;
+        if context.start_failure(node).is_some() && !context.runs_on(&context.resource.id, node) {
+            return Ok(Some(Some(summarize(context, &overview))));
+        }
         let answers = overview.member(node).is_some_and(|member| member.silence().is_none());
-        Ok(answers.then_some(None))
+        Ok((answers && context.start_failure(node).is_none()).then_some(None))
     })?;
-    if let Some(reason) = failure {
-        output::say_wrapped(&format!("{node}: "), &reason);
+    if let Some(summary) = failure {
+        summary.problems_of(node).for_each(Problem::print);
         return Ok(Health::Critical);
     }
     let answered = Instant::now();

@@ -1,4 +1,4 @@
-//! `baton switchover [NODE]`: moves the role of the primary, planned.
+//! `baton switchover [NODE]`: a planned move of the primary.
 //!
 //! The target gets the highest promotion score, and Pacemaker does the rest. Unlike a constraint, a score cannot be left behind:
 //! the agents set theirs again, whatever happens to this command.
@@ -9,28 +9,31 @@ use super::Answer;
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
-use crate::health::summary::outlook;
-use crate::mysql::admin::overview::{Cure, Overview, Takeover};
-use crate::mysql::history::{self, Promotion};
+use crate::health::failover::{Candidate, candidates};
+use crate::health::problems::Problem;
+use crate::health::service::Service;
+use crate::health::summary::{Summary, summarize};
+use crate::mysql::admin::overview::{Access, FailedAction, Overview};
+use crate::mysql::history::{self, Promotion, REQUEST_LASTS};
 use crate::output::{self, confirm};
 use crate::sys::deadline::Deadline;
 
 /// Above the score of a primary, and below Pacemaker's INFINITY.
 const CHOSEN: i64 = 900_000;
-/// A replica that is further behind catches up before the move, while the primary still takes writes.
+/// A replica that is more seconds behind catches up before the move, while the primary still takes writes.
 const CLOSE: u64 = 2;
 const CATCH_UP: Duration = Duration::from_secs(3600);
-/// How long Pacemaker may take to begin.
-const BEGIN: Duration = Duration::from_secs(15);
-/// How long it may take in all: as the promotion in the examples.
+/// The timeout of a promotion in the examples, and a little more.
 const END: Duration = Duration::from_secs(200);
+const FOLLOW: Duration = Duration::from_secs(30);
 const STEP: Duration = Duration::from_millis(50);
 
-/// Who is primary, and who shall be.
 pub(crate) struct Plan {
     pub(crate) from: String,
     pub(crate) to: String,
     remarks: Vec<String>,
+    /// The nodes that replicate now, and the old primary.
+    followers: Vec<String>,
 }
 
 pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: bool, yes: bool) -> Result<Health> {
@@ -41,11 +44,13 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: b
             return Ok(Health::Degraded);
         }
     };
-    let pause = last_pause(context).map_or("a second".to_owned(), |pause| {
-        format!("{}, as the last time", seconds(pause))
+    let promotions = history::read(&context.configuration, &context.resource.id);
+    let last_pause = promotions.iter().rev().find_map(Promotion::planned_pause);
+    let pause = last_pause.map_or("a second".to_owned(), |pause| {
+        format!("{}, as last time", seconds(pause))
     });
     output::say(&format!(
-        "{} -> {}: writes pause for about {pause}.",
+        "{} -> {}: writes will pause for about {pause}.",
         plan.from, plan.to
     ));
     for remark in &plan.remarks {
@@ -55,168 +60,192 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: b
         output::say("Nothing was changed.");
         return Ok(Health::Fine);
     }
-    if !confirm("Go on?", yes)? {
+    if !confirm("Continue?", yes)? {
         return Ok(Health::Degraded);
     }
-    // It may have taken somebody long to answer.
+    // The confirmation may have taken a long time.
     context.refresh()?;
     match self::plan(context, Some(&plan.to))? {
-        Answer::Yes(now) if now.from == plan.from => carry_out(context, &plan),
+        Answer::Yes(now) if now.from == plan.from => carry_out(context, &now),
         _ => {
-            output::say("The cluster has changed meanwhile: look at it again. Nothing was changed.");
+            output::say("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
             Ok(Health::Degraded)
         }
     }
 }
 
-/// How long the last switchover of this cluster took.
-fn last_pause(context: &ClusterContext) -> Option<Duration> {
-    let promotions = history::read(&context.configuration, &context.resource.id);
-    promotions.iter().rev().find_map(Promotion::planned_pause)
-}
-
-/// Decides as the promotion will.
+/// Checks that the target would be promoted, and that the other nodes can replicate from it.
 pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>) -> Result<Answer<Plan>> {
     context.status()?;
     let overview = context.overview()?;
-    let Some(from) = context
-        .primary()
-        .filter(|primary| overview.member(primary).is_some_and(|it| it.is_writable()))
-    else {
-        return Ok(Answer::No(
-            "There is no primary that serves: `baton explain` says why.".to_owned(),
-        ));
+    let summary = summarize(context, &overview);
+    let refuse = |reason: String| Ok(Answer::No(format!("{reason}. Nothing was changed.")));
+    // A primary that is out of connections still accepts the administrator on its own node.
+    let is_writable =
+        |node: &String| summary.service.is_writable() || overview.member(node).is_some_and(|it| it.is_writable());
+    let Some(from) = summary.primary.clone().filter(is_writable) else {
+        return refuse("There is no writable primary: see `baton explain`".to_owned());
     };
     wanted.map_or(Ok(()), |wanted| context.require(wanted))?;
     if wanted == Some(from.as_str()) {
-        return Ok(Answer::No(format!("{from} is primary already. Nothing was changed.")));
+        return refuse(format!("{from} is already the primary"));
     }
     for node in std::iter::once(from.as_str()).chain(wanted) {
         context.require_service(node)?;
     }
-    let mut able = overview.without(&[]);
-    able.retain(|(node, _)| *node != from && context.is_ready(node));
-    able.sort_by_key(|(node, _)| std::cmp::Reverse(context.score(node)));
-    let chosen = match wanted {
-        Some(wanted) => able.iter().find(|(node, _)| *node == wanted),
-        None => able
+    let mut targets = context.nodes();
+    targets.retain(|node| *node != from && wanted.is_none_or(|wanted| wanted == node));
+    targets.sort_by_key(|node| std::cmp::Reverse(context.score(node)));
+    // Unlike in a failover, the old primary takes part in the proof.
+    let candidates = candidates(context, &overview, &[]);
+    let mut refusals = Vec::new();
+    for to in targets {
+        let candidate = candidates.iter().find(|candidate| candidate.node == to);
+        if let Some(obstacle) = obstacle(context, &overview, &to, candidate) {
+            refusals.push(format!("{to} cannot be promoted: {obstacle}"));
+            continue;
+        }
+        let followers = overview
+            .members
             .iter()
-            .find(|(_, takeover)| !matches!(takeover, Takeover::Refused(_)))
-            .or(able.first()),
-    };
-    let place = wanted.unwrap_or("another node");
-    Ok(match chosen {
-        None => Answer::No(format!(
-            "No server of the database answers on {place}. Nothing was changed."
-        )),
-        Some((node, Takeover::Refused(reason))) => {
-            Answer::No(format!("{node} cannot be promoted: {reason}. Nothing was changed."))
-        }
-        // Its agent does not want it to be promoted, or only if no other node can be: the highest score would override that.
-        Some((node, _)) if is_last_resort(context, &overview, node) => {
-            let condition = overview.member(node).and_then(|member| member.condition.as_ref());
-            let reason = condition.map_or("its agent has withdrawn it: baton explain", |condition| {
-                &condition.reason
-            });
-            Answer::No(format!("{node} cannot be promoted: {reason}. Nothing was changed."))
-        }
-        Some((node, _)) => Answer::Yes(Plan {
-            remarks: remarks(context, &overview, node, &from),
-            to: (*node).to_owned(),
+            .filter(|it| it.node != to && (it.node == from || it.replicates()));
+        return Ok(Answer::Yes(Plan {
+            remarks: remarks(&summary, &overview, &to),
+            followers: followers.map(|member| member.node.clone()).collect(),
             from,
-        }),
-    })
+            to,
+        }));
+    }
+    if refusals.is_empty() {
+        return refuse(format!("There is no node other than {from}"));
+    }
+    refuse(refusals.join(". "))
 }
 
-fn is_last_resort(context: &ClusterContext, overview: &Overview, node: &str) -> bool {
-    let condition = overview.member(node).and_then(|member| member.condition.as_ref());
-    let needs_data = condition.is_some_and(|condition| condition.cure == Some(Cure::Rebuild));
-    needs_data || context.score(node).is_none_or(|score| score < 0)
+fn obstacle(
+    context: &ClusterContext,
+    overview: &Overview,
+    node: &str,
+    candidate: Option<&Candidate>,
+) -> Option<String> {
+    let Some(member) = overview.member(node).filter(|_| context.is_ready(node)) else {
+        return Some("it is offline or in standby".to_owned());
+    };
+    if let Access::Denied(error) | Access::Failed(error) = &member.access {
+        return Some(format!("the other nodes cannot log in there to replicate ({error})"));
+    }
+    if let Some(obstacle) = candidate.and_then(|candidate| candidate.obstacle.clone()) {
+        return Some(obstacle);
+    }
+    // A failover would use such a node as a last resort, but the highest score must not override its agent.
+    if candidate.is_none() || member.needs_rebuild() || context.score(node).is_none_or(|score| score < 0) {
+        let reason = member.condition.as_ref().map(|condition| condition.reason.clone());
+        return reason.or_else(|| Some("it has no promotion score yet; see `baton explain`".to_owned()));
+    }
+    let (follower, purged) = overview.stranded_by(node)?;
+    Some(format!(
+        "it has purged binary logs that {follower} still needs (up to {purged}); wait until {follower} has caught up"
+    ))
 }
 
-fn remarks(context: &ClusterContext, overview: &Overview, to: &str, from: &str) -> Vec<String> {
-    let lag = lag(overview, to).filter(|lag| *lag > CLOSE);
-    let behind = lag.map(|lag| format!("{to} is {lag} s behind: first it catches up, while {from} goes on."));
-    let (safe, text) = outlook(context, overview, Some(from));
-    behind.into_iter().chain((!safe).then_some(text)).collect()
+fn remarks(summary: &Summary, overview: &Overview, to: &str) -> Vec<String> {
+    let mut remarks = Vec::new();
+    if let Some(lag) = lag(overview, to).filter(|lag| *lag > CLOSE) {
+        remarks.push(format!(
+            "{to} is {lag} s behind: it catches up first, while writes continue."
+        ));
+    }
+    if !summary.failover_safe {
+        remarks.push(summary.summary[1].clone());
+    }
+    remarks
 }
 
 fn lag(overview: &Overview, node: &str) -> Option<u64> {
     Some(overview.member(node)?.lag()?.as_secs())
 }
 
-/// Moves the role, and waits until clients can write again and the former primary follows.
+/// Moves the primary, and waits until commits succeed again and the other nodes replicate.
 pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Health> {
+    let (from, to) = (&plan.from, &plan.to);
     if !catch_up(context, plan)? {
-        let from = &plan.from;
         output::say(&format!(
-            "{from} is not primary any more. Nothing was changed: baton status"
+            "{from} is no longer the primary: see `baton status`. Nothing was changed."
         ));
         return Ok(Health::Degraded);
     }
-    let before = context.score(&plan.to);
-    context.set_score(&plan.to, &CHOSEN.to_string())?;
-    // One that somebody stopped stays so.
-    let served = context.addresses().into_iter().map(|address| address.id);
-    let mut watch = Watch {
-        addresses: served.filter(|address| context.runs_on(address, &plan.from)).collect(),
-        ..Watch::default()
-    };
-    let began = Deadline::after(BEGIN).poll("the beginning of the switchover", STEP, || {
-        context.refresh()?;
-        // Its agent may just have told its own. One below 0 says that it does not want to be promoted any more.
-        if context
-            .score(&plan.to)
-            .is_some_and(|score| (0..CHOSEN).contains(&score))
-        {
-            context.set_score(&plan.to, &CHOSEN.to_string())?;
-        }
-        Ok(watch.look(context, plan)?.has_begun().then_some(()))
-    });
-    if began.is_err() {
-        context.set_score(
-            &plan.to,
-            &before.map_or("-INFINITY".to_owned(), |score| score.to_string()),
-        )?;
-        let why = "Pacemaker did not move the primary: a constraint may hold it, or another transition is going on";
-        output::say_wrapped("", &format!("{why}. Everything is as before: `crm_mon` shows more."));
+    let mut watch = Watch::new(context, from)?;
+    if !request(context, to, &mut watch)? {
+        let text = "Pacemaker did not move the primary: a constraint may hold it in place, or another transition is in \
+                    progress. Nothing was changed; see `crm_mon`.";
+        output::say_wrapped("", text);
         return Ok(Health::Degraded);
     }
-    output::say(&format!("{} takes no more writes.", plan.from));
+    output::say(&format!("Demoting {from}..."));
     let ended = Deadline::after(END).poll("the end of the switchover", STEP, || {
-        context.refresh()?;
-        Ok(watch.look(context, plan)?.end(plan))
+        Ok(match watch.look(context) {
+            Progress::Done(primary) => Some(primary),
+            Progress::NotBegun | Progress::Unclear | Progress::Moving => None,
+        })
     });
+    let pause = seconds(watch.last_served.elapsed());
     match ended {
-        Ok(primary) if primary == plan.to => {
-            let pause = watch.pause.map(seconds).unwrap_or_default();
-            output::say(&format!("{} is primary: writes paused for about {pause}.", plan.to));
-            settle(context, plan)
+        Ok(primary) if primary == *to => {
+            output::say(&format!("{to} is primary: writes paused for about {pause}."));
+            await_followers(context, plan)
         }
         Ok(primary) => {
             let overview = context.overview()?;
-            let reason = overview
-                .member(&plan.to)
-                .and_then(|member| Some(member.condition.as_ref()?.reason.clone()));
-            let reason = reason.unwrap_or_else(|| "its log says why".to_owned());
-            output::say_wrapped(
-                "",
-                &format!("{} was not promoted ({reason}). {primary} is primary.", plan.to),
-            );
+            let failure = overview.member(to).and_then(|it| it.failure_of(FailedAction::Promote));
+            let reason = failure.map_or("see `baton explain`", |failure| &failure.reason);
+            let text =
+                format!("{to} was not promoted: {reason}. {primary} is primary; writes paused for about {pause}.");
+            output::say_wrapped("", &text);
             Ok(Health::Degraded)
         }
-        Err(error) => {
-            output::say_wrapped("", &format!("{error}. `baton explain` says what is missing."));
+        Err(_) => {
+            let summary = summarize(context, &context.overview()?);
+            let text = format!(
+                "The switchover has not finished after {pause}. {}",
+                summary.summary.join(" ")
+            );
+            output::say_wrapped("", &text);
+            summary.problems.iter().for_each(Problem::print);
             Ok(Health::Critical)
         }
     }
+}
+
+/// Raises the target's score. Returns whether Pacemaker acted on it; if not, the score is restored.
+fn request(context: &mut ClusterContext, to: &str, watch: &mut Watch) -> Result<bool> {
+    let before = context
+        .score(to)
+        .map_or("-INFINITY".to_owned(), |score| score.to_string());
+    context.set_score(to, &CHOSEN.to_string())?;
+    let began = Deadline::after(REQUEST_LASTS).poll("the beginning of the switchover", STEP, || {
+        if watch.look(context).has_begun() {
+            return Ok(Some(()));
+        }
+        // Its agent may just have set its own score. A negative one means that it must not be promoted.
+        if context.score(to).is_some_and(|score| (0..CHOSEN).contains(&score)) {
+            context.set_score(to, &CHOSEN.to_string())?;
+        }
+        Ok(None)
+    });
+    if began.is_ok() {
+        return Ok(true);
+    }
+    context.set_score(to, &before)?;
+    // A slow demotion is invisible until it ends.
+    context.await_idle(END);
+    Ok(watch.look(context).has_begun())
 }
 
 /// Waits until the new primary is close to the present one. Returns whether that is still the primary.
 fn catch_up(context: &mut ClusterContext, plan: &Plan) -> Result<bool> {
     let node = &plan.to;
     let mut was_behind = false;
-    Deadline::after(CATCH_UP).poll(&format!("{node} to catch up"), Duration::from_secs(1), || {
+    Deadline::after(CATCH_UP).poll(&format!("the catch-up of {node}"), Duration::from_secs(1), || {
         // Pacemaker may be busy for a moment.
         let Ok(overview) = context.refresh().and_then(|()| context.overview()) else {
             return Ok(None);
@@ -227,7 +256,7 @@ fn catch_up(context: &mut ClusterContext, plan: &Plan) -> Result<bool> {
         match lag(&overview, node) {
             Some(lag) if lag > CLOSE => {
                 if !std::mem::replace(&mut was_behind, true) {
-                    output::say(&format!("{node} catches up ({lag} s behind)..."));
+                    output::say(&format!("Waiting for {node} to catch up ({lag} s behind)..."));
                 }
                 Ok(None)
             }
@@ -238,58 +267,113 @@ fn catch_up(context: &mut ClusterContext, plan: &Plan) -> Result<bool> {
     })
 }
 
-/// Waits for the former primary. The move is done: that this takes long is no failure of it.
-fn settle(context: &mut ClusterContext, plan: &Plan) -> Result<Health> {
-    let follows = Deadline::after(BEGIN * 2).poll("the former primary", STEP * 2, || {
+fn await_followers(context: &mut ClusterContext, plan: &Plan) -> Result<Health> {
+    let mut missing = plan.followers.clone();
+    let followed = Deadline::after(FOLLOW).poll("replication", STEP * 2, || {
         let overview = context.overview()?;
-        let member = overview.member(&plan.from);
-        let follows = member.is_some_and(|member| member.replicates() && member.source.as_ref() == Some(&plan.to));
-        Ok(follows.then_some(()))
+        missing.retain(|node| {
+            let member = overview.member(node);
+            !member.is_some_and(|member| member.replicates() && member.source.as_ref() == Some(&plan.to))
+        });
+        Ok(missing.is_empty().then_some(()))
     });
-    if follows.is_ok() {
-        output::say(&format!("{} follows it.", plan.from));
+    if followed.is_ok() {
+        output::say(&format!("Replicating from {}: {}.", plan.to, plan.followers.join(", ")));
         return Ok(Health::Fine);
     }
-    output::say(&format!("{} does not follow it yet: baton status", plan.from));
+    output::say(&format!(
+        "Not replicating from {} yet: {}.",
+        plan.to,
+        missing.join(", ")
+    ));
+    context.refresh()?;
+    let summary = summarize(context, &context.overview()?);
+    summary.problems.iter().for_each(Problem::print);
     Ok(Health::Degraded)
 }
 
-/// What was seen of a switchover.
-#[derive(Default)]
+#[derive(Debug, PartialEq, Eq)]
+enum Progress {
+    NotBegun,
+    /// Pacemaker or the old primary did not respond, which a busy machine is enough for.
+    Unclear,
+    Moving,
+    /// Commits succeed on this node.
+    Done(String),
+}
+
+impl Progress {
+    fn has_begun(&self) -> bool {
+        matches!(self, Progress::Moving | Progress::Done(_))
+    }
+
+    /// Only a new epoch ends a move: an old primary that looks writable may not have been demoted yet.
+    fn of(service: Service, primary: Option<String>, has_addresses: bool, has_new_epoch: bool) -> Progress {
+        match (service, primary) {
+            (Service::Available | Service::NoVirtualIp, Some(primary)) if has_addresses && has_new_epoch => {
+                Progress::Done(primary)
+            }
+            _ if has_new_epoch || !has_addresses => Progress::Moving,
+            (Service::PrimaryUnreachable, _) => Progress::Unclear,
+            (service, _) if service.is_writable() => Progress::NotBegun,
+            _ => Progress::Moving,
+        }
+    }
+}
+
 struct Watch {
-    /// Where clients reach the primary.
+    /// The virtual IPs that were running. One that was stopped stays stopped.
     addresses: Vec<String>,
-    /// When nobody could write any more.
-    closed: Option<Instant>,
-    pause: Option<Duration>,
-    /// Who took over in place of the target.
-    other: Option<String>,
+    epoch: Option<u64>,
+    /// When the old primary was last seen serving clients.
+    last_served: Instant,
+    has_begun: bool,
 }
 
 impl Watch {
-    fn look(&mut self, context: &ClusterContext, plan: &Plan) -> Result<&Watch> {
-        let overview = context.overview()?;
-        let writes = |node: &str| overview.member(node).is_some_and(|member| member.is_writable());
-        if writes(&plan.from) && self.closed.is_none() {
-            return Ok(self);
-        }
-        let mut writable = overview.members.iter().filter(|member| member.is_writable());
-        let writable = writable.next().map(|member| &member.node);
-        let closed = *self.closed.get_or_insert_with(Instant::now);
-        self.other = writable.filter(|node| **node != plan.to).cloned();
-        let is_reached = || self.addresses.iter().all(|address| context.runs_on(address, &plan.to));
-        if writable == Some(&plan.to) && is_reached() {
-            self.pause.get_or_insert_with(|| closed.elapsed());
-        }
-        Ok(self)
+    fn new(context: &ClusterContext, from: &str) -> Result<Watch> {
+        let addresses = context.addresses().into_iter().map(|address| address.id);
+        Ok(Watch {
+            addresses: addresses.filter(|address| context.runs_on(address, from)).collect(),
+            epoch: context.overview()?.epoch.map(|epoch| epoch.number),
+            last_served: Instant::now(),
+            has_begun: false,
+        })
     }
 
-    fn has_begun(&self) -> bool {
-        self.closed.is_some()
+    fn look(&mut self, context: &mut ClusterContext) -> Progress {
+        let now = Instant::now();
+        let overview = context.refresh().and_then(|()| context.overview());
+        let (Ok(overview), Ok(_)) = (overview, &context.cluster) else {
+            return Progress::Unclear;
+        };
+        let Summary { service, primary, .. } = summarize(context, &overview);
+        let node = primary.as_deref().unwrap_or_default();
+        let has_addresses = self.addresses.iter().all(|address| context.runs_on(address, node));
+        // The CIB and the status are read one after the other, so the epoch must name this primary.
+        let epoch = overview.epoch.filter(|epoch| epoch.node == node);
+        let has_new_epoch = epoch.map(|epoch| epoch.number) > self.epoch;
+        let progress = Progress::of(service, primary, has_addresses, has_new_epoch);
+        self.has_begun |= progress.has_begun();
+        if progress == Progress::NotBegun && !self.has_begun {
+            self.last_served = now;
+        }
+        progress
     }
+}
 
-    /// Who is primary; none: it is not over.
-    fn end(&self, plan: &Plan) -> Option<String> {
-        self.pause.map(|_| plan.to.clone()).or_else(|| self.other.clone())
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_move_ends_only_with_a_new_epoch_in_which_commits_succeed() {
+        let of = |service, has_addresses, is_new| Progress::of(service, Some("n1".to_owned()), has_addresses, is_new);
+        assert_eq!(of(Service::PrimaryUnreachable, true, false), Progress::Unclear);
+        assert_eq!(of(Service::Available, true, false), Progress::NotBegun);
+        assert_eq!(of(Service::NoVirtualIp, false, false), Progress::Moving);
+        assert_eq!(of(Service::PrimaryReadOnly, true, false), Progress::Moving);
+        assert_eq!(of(Service::CommitsBlocked, true, true), Progress::Moving);
+        assert_eq!(of(Service::Available, true, true), Progress::Done("n1".to_owned()));
     }
 }

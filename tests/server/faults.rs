@@ -303,10 +303,13 @@ fn a_password_file_that_became_readable_does_not_fail_the_monitor(server: &Serve
 /// A backup that holds everything up is not a disk that hangs.
 fn a_primary_that_a_backup_has_locked_stays_primary(server: &Server) {
     server.promotable().run("monitor").warns(8, &["no semi-sync replica"]);
-    for locks in [family().backup_locks, &["FLUSH TABLES WITH READ LOCK"]] {
+    for (locks, warning) in [
+        (family().backup_locks, family().during_backup),
+        (&["FLUSH TABLES WITH READ LOCK"], "a lock blocks all writes"),
+    ] {
         let mut backup = server.root();
         locks.iter().for_each(|lock| backup.query_drop(lock).unwrap());
-        server.promotable().run("monitor").warns(8, &["no semi-sync replica"]);
+        server.promotable().run("monitor").warns(8, &[warning]);
     }
 }
 

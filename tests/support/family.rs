@@ -71,6 +71,8 @@ pub(crate) struct Family {
     pub(crate) dump: &'static str,
     /// The locks that a backup takes.
     pub(crate) backup_locks: &'static [&'static str],
+    /// What the monitor of a primary without replicas says meanwhile.
+    pub(crate) during_backup: &'static str,
     /// Makes an applier that is stopped leave out a table.
     pub(crate) leave_out: &'static str,
     /// The variable by which the applier replaces rows that are in its way, and ignores missing ones: IDEMPOTENT.
@@ -144,6 +146,7 @@ const MARIADB: Family = Family {
     waiting: "Rpl_semi_sync_master_wait_sessions",
     dump: "Binlog Dump",
     backup_locks: &["BACKUP STAGE START", "BACKUP STAGE BLOCK_COMMIT"],
+    during_backup: "a lock blocks all writes",
     leave_out: "SET GLOBAL replicate_wild_ignore_table='app.scratch%'",
     exec_mode: "slave_exec_mode",
     position_by_hand: &[
@@ -216,6 +219,7 @@ const MYSQL: Family = Family {
     waiting: "Rpl_semi_sync_source_wait_sessions",
     dump: "Binlog Dump GTID",
     backup_locks: &["LOCK INSTANCE FOR BACKUP"],
+    during_backup: "no semi-sync replica",
     leave_out: "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE=('app.scratch%')",
     exec_mode: "replica_exec_mode",
     position_by_hand: &[

@@ -127,10 +127,16 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
 /// What is wrong already.
 fn current(context: &ClusterContext, overview: &Overview) -> Vec<Finding> {
     let summary = summary::summarize(context, overview);
-    let outlook = summary.summary.last().filter(|_| !summary.failover_safe);
-    let outlook = outlook.map(|text| Finding::critical(text).next("baton status"));
-    let problems = summary.problems.into_iter().map(Finding::from);
-    outlook.into_iter().chain(problems).collect()
+    let [service, failover] = &summary.summary;
+    let mut found = Vec::new();
+    if summary.state == Health::Critical {
+        found.push(Finding::critical(service).next("baton status"));
+    }
+    if !summary.failover_safe {
+        found.push(Finding::critical(failover).next("baton status"));
+    }
+    found.extend(summary.problems.into_iter().map(Finding::from));
+    found
 }
 
 /// Does what is safe, if somebody agrees. Returns whether anything was done.

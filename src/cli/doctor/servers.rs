@@ -35,7 +35,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     // Accounts and tables are replicated: they are changed where all others get it.
     let primary = overview.members.iter().find(|member| member.is_writable());
     let place = primary.map_or(own_name.as_str(), |member| member.node.as_str());
-    let client = client(primary);
+    let client = overview.client();
     if let Some(grant) = examined.iter().find_map(|one| one.missing_grant.clone()) {
         let text = format!(
             "the replication account lacks privileges that a failover needs. Run this on the primary, {place}:"
@@ -56,15 +56,6 @@ fn weakness((node, reason, gtids): (&str, String, bool)) -> Finding {
         Finding::degraded(reason)
     };
     finding.on(node)
-}
-
-fn client(member: Option<&Member>) -> &'static str {
-    let version = member.and_then(Member::version).unwrap_or_default();
-    if version.contains("MariaDB") {
-        "mariadb"
-    } else {
-        "mysql"
-    }
 }
 
 /// `(node, version)`. A server replicates from an older one, and perhaps not from a newer one.

@@ -67,6 +67,7 @@ fn context(cib: &str, votes: Votes) -> ClusterContext {
             instances: vec![runs("fence", false), runs("db", true)],
             ..Status::default()
         }),
+        pacemaker_runs: true,
         votes: Some(votes),
         resource: resource.unwrap(),
         patience: Duration::ZERO,

@@ -9,7 +9,8 @@ use crate::error::{Error, Result};
 use crate::mysql::agent::actions::validate;
 use crate::mysql::config;
 use crate::mysql::dialect::account::{self, Duty};
-use crate::mysql::dialect::listing;
+use crate::mysql::dialect::{listing, logs};
+use crate::mysql::gtid::Position;
 use crate::mysql::server::tables::{self, Table};
 use crate::mysql::server::{connect, launch};
 use crate::sys::clock;
@@ -48,13 +49,14 @@ impl Host {
             config.admin.login().map(drop),
             config.replication.credentials.login().map(drop),
         ];
+        let problems: Vec<String> = checks
+            .into_iter()
+            .filter_map(|check| Some(check.err()?.to_string()))
+            .collect();
         let others = nodes.iter().filter(|node| *node != own_name);
         Ok(Host {
             peers: others.map(|node| (node.clone(), config.address_of(node))).collect(),
-            problems: checks
-                .into_iter()
-                .filter_map(|check| Some(check.err()?.to_string()))
-                .collect(),
+            problems,
             datadir: config.datadir,
             log: config.log,
         })
@@ -106,6 +108,26 @@ impl Overview {
             };
             Some((one.node.as_str(), other.node.as_str(), what))
         })
+    }
+
+    /// A replica that could not replicate from `node`, because that has purged the binary logs up to this position.
+    pub(crate) fn stranded_by(&self, node: &str) -> Option<(&str, Position)> {
+        let source = self.member(node)?.server.as_ref().ok()?;
+        for member in &self.members {
+            let is_follower = member.node != node && member.source.is_some() && !member.needs_rebuild();
+            let Some(position) = member.position().filter(|_| is_follower) else {
+                continue;
+            };
+            let mut purged = source.purged.clone();
+            if source.version.contains("MariaDB") {
+                let mut connection = connect::remote_connection(&self.config, node, ASK).ok()?;
+                purged = logs::mariadb_start_for(&mut connection, &position).ok()?;
+            }
+            if !position.reaches(&purged) {
+                return Some((&member.node, purged));
+            }
+        }
+        None
     }
 
     /// Asks every server that answered before.

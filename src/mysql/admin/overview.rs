@@ -1,32 +1,28 @@
-//! The resource as an administrator's commands see it: the servers of all nodes at once, outside of any action.
+//! A snapshot of the servers and agents of all nodes, and what follows from it. `gather.rs` takes it; nothing here does I/O.
 
 use std::time::Duration;
 
-use crate::cluster::configuration::{Configuration, Resource};
-use crate::error::{Error, Result};
-use crate::mysql::agent::host::Host;
-use crate::mysql::config::{self, Config};
+use crate::error::Error;
+use crate::mysql::config::Config;
 use crate::mysql::decide::monitor::{Prospect, may_take_over};
 use crate::mysql::decide::reason::Reason;
+use crate::mysql::decide::score;
 pub(crate) use crate::mysql::decide::takeover::Takeover;
 use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
-use crate::mysql::node::ClusterState;
-use crate::mysql::server::observe;
-use crate::mysql::state::{AckerStatus, Answer, Epoch, Link, Request, Seen, Server, Thread};
-pub(crate) use crate::mysql::state::{Backlog, Condition, Cure, LongTransaction};
-use crate::mysql::stored;
-
-const TOO_EARLY: &str = "the question ended too early";
+use crate::mysql::state::{AckerStatus, Epoch, Link, Server, Thread, ThreadError};
+pub(crate) use crate::mysql::state::{
+    ActionFailure, Backlog, Condition, ConditionKind, Cure, FailedAction, LongTransaction,
+};
 
 pub(crate) struct Overview {
     pub(super) config: Config,
-    instances: Option<usize>,
+    pub(super) instances: Option<usize>,
     /// The cluster option that blocks all promotions.
-    unreadable: Option<String>,
+    pub(super) unreadable: Option<String>,
     pub(crate) epoch: Option<Epoch>,
     pub(crate) members: Vec<Member>,
-    /// Why the agents could not be asked what they found wrong.
+    /// Why the agents' reports could not be read.
     pub(crate) unheard: Option<Error>,
 }
 
@@ -35,87 +31,30 @@ pub(crate) struct Member {
     pub(crate) node: String,
     /// The node that it replicates from.
     pub(crate) source: Option<String>,
-    pub(super) server: std::result::Result<Server, String>,
-    status: Option<AckerStatus>,
+    pub(super) server: Result<Server, String>,
+    pub(super) status: Option<AckerStatus>,
+    pub(crate) access: Access,
     /// Commits of the primary may wait for it.
     pub(crate) acknowledges: bool,
+    /// Its commits were seen waiting for an acknowledgement, without any progress.
+    pub(crate) stalled: bool,
     pub(crate) condition: Option<Condition>,
+    pub(crate) failure: Option<ActionFailure>,
     /// What its agent measured last, unless the applier has caught up since.
     pub(crate) backlog: Option<Backlog>,
 }
 
-impl Overview {
-    /// Asks the servers of these nodes, all at the same time, and what the agents said last. `patience`: how long a server may take
-    /// for an answer; a node that is off is given up after that, too.
-    ///
-    /// # Errors
-    /// When the resource's parameters are not valid.
-    pub(crate) fn gather<'a>(
-        resource: &Resource,
-        configuration: &Configuration,
-        own_name: &str,
-        nodes: &'a [String],
-        patience: Duration,
-    ) -> Result<Overview> {
-        let (context, config) = config::of(resource, own_name, 2 * patience)?;
-        let epoch = stored::epoch(configuration, &resource.id).unwrap_or_default();
-        let (servers, said, mut backlogs) = std::thread::scope(|scope| {
-            let config = &config;
-            let ask = |node: &'a String| scope.spawn(move || server_of(config, node, node == own_name, patience));
-            let asked: Vec<_> = nodes.iter().map(ask).collect();
-            let host = || Host::open(&context, config, None);
-            let conditions = scope.spawn(move || host()?.conditions());
-            let backlogs = scope.spawn(move || host().and_then(|host| host.backlogs()).unwrap_or_default());
-            let statuses = host().and_then(|host| host.acker_statuses());
-            let conditions = conditions
-                .join()
-                .unwrap_or_else(|_| Err(Error::State(TOO_EARLY.to_owned())));
-            let answer = |asked: std::thread::ScopedJoinHandle<'_, _>| {
-                asked.join().unwrap_or_else(|_| Err(TOO_EARLY.to_owned()))
-            };
-            let said = statuses.and_then(|statuses| Ok((statuses, conditions?)));
-            let servers: Vec<_> = asked.into_iter().map(answer).collect();
-            (servers, said, backlogs.join().unwrap_or_default())
-        });
-        let ((mut statuses, mut conditions), unheard) = match said {
-            Ok(said) => (said, None),
-            Err(error) => (Default::default(), Some(error)),
-        };
-        let member = |(node, server): (&String, std::result::Result<Server, String>)| {
-            let link = server.as_ref().ok().and_then(|server| server.link.as_ref());
-            let status: Option<AckerStatus> = statuses.remove(node);
-            // The node's own agent notices this a few seconds later.
-            if status
-                .as_ref()
-                .is_some_and(|status| status.predates(node, epoch.as_ref()))
-            {
-                conditions.insert(node.clone(), Reason::OlderGeneration.condition());
-            }
-            let is_behind = server.as_ref().is_ok_and(|server| !server.gtids.pending().is_empty());
-            Member {
-                backlog: backlogs.remove(node).filter(|_| is_behind),
-                node: node.clone(),
-                source: link.map(|link| config.node_at(&link.source)),
-                acknowledges: status.as_ref().zip(epoch.as_ref()).is_some_and(|(status, epoch)| {
-                    let is_used = status.request == Request::Number(status.acker.number);
-                    epoch.required > 0 && is_used && epoch.ackers.get(node) == Some(&status.acker.number)
-                }),
-                status,
-                condition: conditions.remove(node),
-                server,
-            }
-        };
-        let members = nodes.iter().zip(servers).map(member).collect();
-        Ok(Overview {
-            instances: context.instances,
-            unreadable: stored::unreadable(configuration, &resource.id),
-            epoch,
-            members,
-            unheard,
-            config,
-        })
-    }
+/// What other nodes get when they log in to a server. Its own node knows more, but must reach the same verdict.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Access {
+    Open,
+    /// The server is alive and rejects the replication account.
+    Denied(String),
+    /// It is down, hung, unreachable or out of connections.
+    Failed(String),
+}
 
+impl Overview {
     pub(crate) fn member(&self, node: &str) -> Option<&Member> {
         self.members.iter().find(|member| member.node == node)
     }
@@ -134,8 +73,10 @@ impl Overview {
             .members
             .iter()
             .filter(|member| !lost.contains(&member.node.as_str()));
-        let candidates: Vec<Candidate<'a>> = left.clone().filter_map(Member::candidate).collect();
-        let silent = left.filter(|member| member.server.is_err());
+        // An agent that cannot log in neither promotes its server nor reports its position.
+        let (locked_out, others): (Vec<&Member>, _) = left.clone().partition(|it| it.has(ConditionKind::AdminRefused));
+        let candidates: Vec<Candidate<'a>> = others.into_iter().filter_map(Member::candidate).collect();
+        let silent = left.filter(|member| member.server.is_err() || member.has(ConditionKind::AdminRefused));
         let silent: Vec<String> = silent.map(|member| member.node.clone()).collect();
         let decide = |candidate: &Candidate<'a>| {
             if let Some(problem) = &self.unreadable {
@@ -153,7 +94,12 @@ impl Overview {
             )
         };
         let decide = |candidate: &Candidate<'a>| (candidate.node, decide(candidate));
-        candidates.iter().map(decide).collect()
+        let mut takeovers: Vec<_> = candidates.iter().map(decide).collect();
+        for member in locked_out {
+            let reason = Reason::Mistake("its agent cannot log in to the server".to_owned());
+            takeovers.push((&member.node, Takeover::Refused(reason)));
+        }
+        takeovers
     }
 
     /// The nodes that are promoted only if somebody accepts a loss, and why. A quarantined one is, where there is no other.
@@ -197,6 +143,54 @@ impl Overview {
         outlooks
             .iter()
             .any(|(name, takeover)| *name == node && matches!(takeover, Takeover::Refused(Reason::Diverged { .. })))
+    }
+
+    /// Whether commits on this primary wait for semi-sync replicas that are missing or do not acknowledge.
+    pub(crate) fn waits_for_replicas(&self, primary: &Member) -> bool {
+        match &primary.server {
+            Ok(server) => primary.stalled || server.semi_sync.clients < server.semi_sync.waits_for(),
+            Err(_) => {
+                let is_required = self.epoch.as_ref().is_some_and(|epoch| epoch.required > 0);
+                is_required && primary.has(ConditionKind::TooFewReplicas)
+            }
+        }
+    }
+
+    /// A semi-sync replica that has just stopped replicating, if that makes a failover unpredictable until the primary stops
+    /// counting on it: it may hold commits that it cannot apply, or the primary is about to fall back to asynchronous replication.
+    pub(crate) fn departing_replica(&self) -> Option<&str> {
+        let mut listed = Vec::new();
+        for node in self.epoch.as_ref().filter(|epoch| epoch.required > 0)?.ackers.keys() {
+            let problem = self.member(node).and_then(Member::link).and_then(Link::problem);
+            if matches!(problem, Some(Reason::ApplierFailed(_))) {
+                return Some(node);
+            }
+            listed.push((node.as_str(), problem.is_some()));
+        }
+        let (first, _) = listed.first()?;
+        listed.iter().all(|(_, has_stopped)| *has_stopped).then_some(first)
+    }
+
+    /// How long commits wait before the primary falls back to asynchronous replication.
+    pub(crate) fn alone_after(&self) -> Duration {
+        self.config.alone_after
+    }
+
+    /// The name of the command-line client that comes with these servers.
+    pub(crate) fn client(&self) -> &'static str {
+        let mut versions = self.members.iter().filter_map(Member::version);
+        if versions.any(|version| version.contains("MariaDB")) {
+            "mariadb"
+        } else {
+            "mysql"
+        }
+    }
+
+    /// The command that logs in to a node's server as replicas do.
+    pub(crate) fn login_command(&self, node: &str) -> String {
+        let (host, replication) = (self.config.address_of(node), &self.config.replication);
+        let (port, user) = (replication.port, &replication.credentials.user);
+        format!("{} --host={host} --port={port} --user={user} --password", self.client())
     }
 
     /// How many transactions `member` has not executed yet, compared with `primary`.
@@ -244,8 +238,35 @@ impl Member {
     /// Whether this replica has all that its primary has, and nothing else, as soon as it has executed it.
     pub(crate) fn is_faithful(&self) -> bool {
         let is_whole = self.link().is_some_and(|link| link.filter.is_none());
-        let condition = self.condition.as_ref();
-        self.replicates() && is_whole && condition.is_none_or(|condition| condition.cure != Some(Cure::Rebuild))
+        self.replicates() && is_whole && !self.needs_rebuild()
+    }
+
+    pub(crate) fn cure(&self) -> Option<Cure> {
+        self.condition.as_ref()?.cure
+    }
+
+    pub(crate) fn needs_rebuild(&self) -> bool {
+        self.cure() == Some(Cure::Rebuild)
+    }
+
+    pub(crate) fn has(&self, kind: ConditionKind) -> bool {
+        self.condition.as_ref().is_some_and(|condition| condition.kind == kind)
+    }
+
+    pub(crate) fn failure_of(&self, action: FailedAction) -> Option<&ActionFailure> {
+        self.failure.as_ref().filter(|failure| failure.action == action)
+    }
+
+    /// Why the receiver's last attempt to reconnect failed.
+    pub(crate) fn connection_error(&self) -> Option<&ThreadError> {
+        let link = self.link().filter(|link| link.receiver == Thread::Connecting)?;
+        link.receiver_error.as_ref()
+    }
+
+    /// The promotion score that its next monitor will set, if it is a healthy semi-sync replica.
+    pub(crate) fn next_score(&self) -> Option<i64> {
+        let is_healthy = self.acknowledges && self.condition.is_none();
+        is_healthy.then_some(score::REPLICA_ACKNOWLEDGING.into())
     }
 
     /// How old the transaction is that this replica executes now.
@@ -272,71 +293,11 @@ impl Member {
             source: self.source.as_deref(),
             status: self.status.as_ref(),
             quarantined: self.is_quarantined(),
-            incomplete: self
-                .condition
-                .as_ref()
-                .is_some_and(|condition| condition.cure == Some(Cure::AcceptLoss)),
+            incomplete: self.cure() == Some(Cure::AcceptLoss),
         })
     }
 }
 
-/// The local server is asked as the administrator: it answers also when the network or the replication account does not work.
-fn server_of(config: &Config, node: &str, is_own: bool, patience: Duration) -> std::result::Result<Server, String> {
-    if !is_own {
-        return observe::remote(config, node, patience).map_err(|error| match error {
-            // That the server was asked is clear here.
-            Error::During { source, .. } => source.to_string(),
-            other => other.to_string(),
-        });
-    }
-    match observe::local(config, patience).map_err(|error| error.to_string())? {
-        Seen::Running(_, Answer::Server(server)) => Ok(*server),
-        Seen::Running(_, Answer::Silent(how) | Answer::Refused(how)) => Err(how),
-        Seen::Absent => Err("no server runs".to_owned()),
-    }
-}
-
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use super::*;
-    use crate::mysql::decide::tests::{epoch, server};
-
-    fn overview(replication: &str, required: usize) -> Overview {
-        let parameters = BTreeMap::from([("replication".to_owned(), replication.to_owned())]);
-        let resource = Resource {
-            id: "db".to_owned(),
-            parameters,
-            ..Resource::default()
-        };
-        let context = resource.context("n1", Duration::from_secs(1), config::PARAMS).unwrap();
-        Overview {
-            config: Config::from(&context).unwrap(),
-            instances: Some(2),
-            unreadable: None,
-            epoch: Some(Epoch {
-                required,
-                ..epoch("n1", 3, "0-1-5")
-            }),
-            members: vec![Member {
-                node: "n2".to_owned(),
-                source: Some("n1".to_owned()),
-                server: Ok(server()),
-                status: None,
-                acknowledges: required > 0,
-                condition: None,
-                backlog: None,
-            }],
-            unheard: None,
-        }
-    }
-
-    #[test]
-    fn a_replica_that_nobody_waits_for_takes_part_only_where_that_is_wanted() {
-        assert!(overview("semi-sync", 1).takes_part("n2"));
-        assert!(!overview("semi-sync", 0).takes_part("n2"));
-        assert!(overview("async", 0).takes_part("n2"));
-        assert!(!overview("async", 0).takes_part("n3"));
-    }
-}
+#[path = "overview_tests.rs"]
+pub(crate) mod tests;

@@ -67,7 +67,7 @@ impl Server {
     pub(crate) fn full_disk(&self) -> Option<Reason> {
         match &self.disk {
             Disk::Full(place) => Some(Reason::DiskFull(place.clone())),
-            Disk::Fine | Disk::Stuck(_) | Disk::Untested(_) => None,
+            Disk::Fine | Disk::Stuck(_) | Disk::Untested(_) | Disk::Locked => None,
         }
     }
 
@@ -80,7 +80,7 @@ impl Server {
         };
         let untested = || match &self.disk {
             Disk::Untested(how) => Some(Reason::DiskUntested(how.clone())),
-            Disk::Fine | Disk::Full(_) | Disk::Stuck(_) => None,
+            Disk::Fine | Disk::Full(_) | Disk::Stuck(_) | Disk::Locked => None,
         };
         self.gtid_problem()
             .or_else(no_semi_sync)

@@ -147,6 +147,7 @@ fn writable(server: &Server, view: &View<'_>) -> Verdict {
                 score: Score::Set(score::PRIMARY_FULL),
                 ..Verdict::primary(server.full_disk())
             },
+            (None, Disk::Locked) => Verdict::primary(Some(Reason::WritesLocked)),
             (None, Disk::Fine | Disk::Untested(_)) => Verdict::primary(primary_weakness(server, view.policy)),
         },
         (Role::Primary, false) => Verdict::primary(None),
@@ -205,9 +206,8 @@ fn replica(server: &Server, link: &Link, view: &View<'_>) -> Verdict {
             true => Score::Set(score::REPLICA_STOPPED),
             false => Score::Withdraw,
         };
-        // A repair is refused after the applier got past an errant transaction, so its error would be a detour.
-        let reason = match (&reason, &view.record.skipped, written_here(server, link, view.record)) {
-            (Reason::ApplierFailed(_), Some(cause), Some(_)) => Reason::Skipped(cause.clone()),
+        let reason = match reason {
+            Reason::ApplierFailed(_) => skipped_errant(server, link, view.record).unwrap_or(reason),
             _ => reason,
         };
         return Verdict::replica(Some(reason), score);
@@ -271,6 +271,12 @@ pub(super) fn written_here(server: &Server, link: &Link, record: &Record) -> Opt
         primary: link.source.clone(),
         extra: now,
     })
+}
+
+/// The applier got past an errant transaction. Only a rebuild helps then, so this takes precedence over the applier's error.
+pub(super) fn skipped_errant(server: &Server, link: &Link, record: &Record) -> Option<Reason> {
+    written_here(server, link, record)?;
+    record.skipped.clone().map(Reason::Skipped)
 }
 
 /// A server without a source: the cluster just started, or this node is quarantined.

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::mysql::gtid::Position;
-use crate::mysql::state::{Condition, Cure, NO_FALLBACK_MS, ThreadError};
+use crate::mysql::state::{Condition, ConditionKind, Cure, NO_FALLBACK_MS, ThreadError};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Reason {
@@ -34,6 +34,11 @@ pub(crate) enum Reason {
     DiskFull(String),
     #[error("a hung disk will not be detected (write_timeout), because the agent is not allowed to write: {0}")]
     DiskUntested(String),
+    #[error(
+        "a lock blocks all writes, such as FLUSH TABLES WITH READ LOCK or a backup: find the session that holds it, and \
+         let it finish or KILL it"
+    )]
+    WritesLocked,
     #[error("the server is still running {0}: restart it, replicas first")]
     Outdated(String),
     #[error("GTIDs cannot be compared without {0}: set it in the server's configuration file")]
@@ -252,6 +257,14 @@ impl Reason {
             reason: self.to_string(),
             quarantined: self.quarantines(),
             cure: self.cure(),
+            kind: match self {
+                Reason::AgentRefused(_) => ConditionKind::AdminRefused,
+                Reason::ApplierBlocked(_) => ConditionKind::ApplierBlocked,
+                Reason::ReceiverFailed(_) => ConditionKind::ReceiverFailed,
+                Reason::Alone | Reason::TooFewAckers { .. } => ConditionKind::TooFewReplicas,
+                Reason::WritesLocked => ConditionKind::WritesLocked,
+                _ => ConditionKind::Other,
+            },
         }
     }
 

@@ -1,6 +1,6 @@
 //! Whether a replica can be repaired in place: by replacing a row, or by removing errant transactions that changed none.
 
-use super::monitor::written_here;
+use super::monitor::{skipped_errant, written_here};
 use super::reason::Reason;
 use crate::mysql::gtid::{GtidState, Position};
 use crate::mysql::state::{Record, Server, Thread, ThreadError, Transaction};
@@ -37,8 +37,7 @@ pub(crate) fn examine(server: &Server, record: &Record) -> Result<Option<Duplica
     let Some(link) = server.link.as_ref().filter(|_| server.read_only) else {
         return Err(Refusal::First("it is not a replica".to_owned()));
     };
-    if let Some(reason) = written_here(server, link, record) {
-        let reason = record.skipped.clone().map_or(reason, Reason::Skipped);
+    if let Some(reason) = skipped_errant(server, link, record).or_else(|| written_here(server, link, record)) {
         return Err(Refusal::Rebuild(reason.to_string()));
     }
     match (link.applier, link.receiver, &link.applier_error) {

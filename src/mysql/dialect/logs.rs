@@ -5,7 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use crate::error::{Error, Result};
-use crate::mysql::connection::{Connection, Row};
+use crate::mysql::connection::{Connection, Row, quote};
+use crate::mysql::gtid::Position;
 
 /// Unless `relay_log` is set, MariaDB shows no base name and keeps the relay log in the data directory.
 const BASES: &str =
@@ -59,4 +60,24 @@ impl Place {
             last.number(&["File_size"])?,
         )
     }
+}
+
+/// The position at which the binary log begins that a replica at `position` would read first, or the oldest one if that is
+/// purged. MariaDB has no `gtid_purged`, and the replication account may not list the files.
+pub(crate) fn mariadb_start_for(connection: &mut Connection, position: &Position) -> Result<Position> {
+    let current = connection.row("SHOW STATUS LIKE 'Binlog_snapshot_file'")?;
+    let (base, number) = current.text(&["Value"])?.rsplit_once('.').unwrap_or_default();
+    let mut start = Position::default();
+    for number in (1..=number.parse().unwrap_or(0_u64)).rev() {
+        let file = quote(&format!("{base}.{number:06}"));
+        let row = connection.row(&format!("SELECT BINLOG_GTID_POS({file}, 4) AS start"))?;
+        let Some(found) = row.get(&["start"]).and_then(|text| Position::parse(text).ok()) else {
+            break;
+        };
+        start = found;
+        if position.reaches(&start) {
+            break;
+        }
+    }
+    Ok(start)
 }

@@ -261,7 +261,7 @@ pub(crate) fn check_whole(datadir: &Path) -> Result<()> {
     let own = datadir.join(OWN);
     let is_there = |name: &&str| own.join(name).symlink_metadata().is_ok();
     match [LEAVING, ARRIVING].iter().any(is_there) {
-        true => Err(Error::State(
+        true => Err(Error::NeedsRebuild(
             "the data directory of this node is incomplete: run `baton rebuild` to copy the data again".to_owned(),
         )),
         false => Ok(()),

@@ -28,7 +28,7 @@ use super::dialect::{self, Family, Product};
 use super::node::{ClusterState, Store};
 use super::server::tables::{self, Table};
 use super::server::{connect, daemon, launch, owner};
-use super::state::{Condition, Cure};
+use super::state::{Condition, ConditionKind, Cure};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::ocf::env::{Context, Env};
@@ -172,6 +172,7 @@ pub(crate) fn replace(
         reason,
         quarantined: false,
         cure,
+        kind: ConditionKind::Other,
     };
     let begun = format!("is being rebuilt from {from}, or the rebuild was interrupted");
     say(&context, &config, Some(condition(begun, Some(Cure::Rebuild))));

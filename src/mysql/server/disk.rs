@@ -19,6 +19,8 @@ const LEAST_FREE: u64 = 16 << 20;
 /// ER_INNODB_READ_ONLY.
 const DISK_ERRORS: [u16; 5] = [1021, 1026, 1030, 1114, 1874];
 
+const LOCK_WAIT_TIMEOUT: u16 = 1205;
+
 /// Checks the free space for the data and for the binary logs. Writes nothing.
 pub(crate) fn room(config: &Config, server: &Server) -> Disk {
     let binlogs = Path::new(&server.binlog_base).parent();
@@ -45,7 +47,8 @@ pub(crate) fn probe(config: &Config, limit: Duration) -> Result<Disk> {
             let (grant, user) = (dialect::probe::grant(code), &config.admin.user);
             Ok(Disk::Untested(format!("{message}; {grant} TO {user}@localhost")))
         }
-        // Somebody holds a lock, or all connections. That says nothing about the disk.
+        Err(Error::Sql { code, .. }) if code == LOCK_WAIT_TIMEOUT => Ok(Disk::Locked),
+        // For example, all connections are in use. That says nothing about the disk.
         Err(error @ (Error::Sql { .. } | Error::TooManyConnections(_))) => {
             log::debug(&format!("cannot test the disk: {error}"));
             Ok(Disk::Fine)

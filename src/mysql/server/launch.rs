@@ -25,6 +25,8 @@ const ENDED: &str = "the server exited during startup";
 /// Seen with MariaDB 11.8.9: now and then, InnoDB fails an assertion in each recovery from the same crash. The advice comes first,
 /// since Pacemaker keeps 128 characters.
 const CRASHED: &str = "the server crashed during startup; if it does so again: baton rebuild";
+/// In the error log of a MariaDB server that was killed while it truncated its binary log. It never starts again.
+const UNRECOVERABLE: &str = "prepared transactions";
 
 /// Refuses a configuration or a host on which a start would fail.
 pub(crate) fn check_host(context: &Context, config: &Config) -> Result<()> {
@@ -58,7 +60,7 @@ pub(crate) fn launch(context: &Context, config: &Config, recovery: Recovery) -> 
     match (server, recovery) {
         // Crash recovery refuses to remove statements that cannot be undone, such as DDL. Then they stay, and the comparison
         // with the primary decides.
-        (Err(error @ Error::State(_)), Recovery::Truncate) if nothing_runs(config)? => {
+        (Err(error @ (Error::State(_) | Error::NeedsRebuild(_))), Recovery::Truncate) if nothing_runs(config)? => {
             log::warning(&format!(
                 "the server cannot remove its uncommitted transactions ({error}): starting it without removing them"
             ));
@@ -196,7 +198,11 @@ fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Child>)
                 if let Some(status) = ended {
                     let words = daemon::log_tail(config);
                     let how = if status.signal().is_some() { CRASHED } else { ENDED };
-                    return Err(Error::State(format!("{how} ({status}); {words}")));
+                    let reason = format!("{how} ({status}); {words}");
+                    if words.contains(UNRECOVERABLE) {
+                        return Err(Error::NeedsRebuild(reason));
+                    }
+                    return Err(Error::State(reason));
                 }
             }
             match observe::local(config, config.hang_timeout.min(deadline.remaining()))? {

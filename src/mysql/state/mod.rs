@@ -3,6 +3,7 @@
 //! Invariant: no I/O here, no decisions.
 
 mod backlog;
+mod condition;
 pub(crate) mod format;
 pub(crate) mod format1;
 #[cfg(test)]
@@ -19,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use super::gtid::{GtidState, Position};
 use crate::sys::process::Process;
 pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
+pub(crate) use condition::{ActionFailure, Condition, ConditionKind, Cure, FailedAction};
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role};
 pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};
 pub(crate) use semi_sync::{NO_FALLBACK_MS, SemiSync};
@@ -103,6 +105,8 @@ pub(crate) enum Disk {
     Stuck(String),
     /// The agent's account may not write: the server's refusal, and the missing privilege.
     Untested(String),
+    /// The test write waited for a lock in vain, as every client's write does.
+    Locked,
 }
 
 /// A server that answered.
@@ -268,29 +272,6 @@ impl AckerStatus {
             .zip(epoch)
             .is_some_and(|(generation, epoch)| generation < epoch.generation && epoch.node != node)
     }
-}
-
-/// What the last monitor of a node found wrong there, for the administrator's commands on all nodes.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Condition {
-    pub(crate) reason: String,
-    pub(crate) quarantined: bool,
-    #[serde(default)]
-    pub(crate) cure: Option<Cure>,
-}
-
-/// The administrator's command that mends a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Cure {
-    /// Its applier stopped at one row.
-    Repair,
-    /// Its data must be made anew.
-    Rebuild,
-    /// Its server was started before a setting changed.
-    Restart,
-    /// Only if what is missing is lost for good.
-    AcceptLoss,
 }
 
 /// What a survivor reports before a promotion.

@@ -117,7 +117,9 @@ fn at_work(resource: &Resource<'_>, record: &Record, seen: Seen) -> Result<Outco
     let disk = probe_disk(resource, record, &seen)?;
     let (mut seen, successor) = match disk {
         Disk::Stuck(_) => (seen, None),
-        Disk::Fine | Disk::Full(_) | Disk::Untested(_) => check_acknowledgements(resource, record, seen)?,
+        Disk::Fine | Disk::Full(_) | Disk::Untested(_) | Disk::Locked => {
+            check_acknowledgements(resource, record, seen)?
+        }
     };
     let mut blocked = None;
     if let Seen::Running(_, Answer::Server(server)) = &mut seen {

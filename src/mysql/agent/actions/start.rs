@@ -54,7 +54,7 @@ fn record_of_data(resource: &Resource<'_>) -> Result<Record> {
     let found = resource.server.datadir_id()?;
     let datadir = resource.config.datadir.display();
     if record.datadir_id.is_empty() && found.is_empty() && resource.is_clustered() {
-        return Err(Error::State(format!(
+        return Err(Error::NeedsRebuild(format!(
             "{datadir} contains no data: run `baton rebuild` to copy it from another node"
         )));
     }
@@ -62,7 +62,7 @@ fn record_of_data(resource: &Resource<'_>) -> Result<Record> {
         return Ok(record);
     }
     if found.is_empty() {
-        return Err(Error::State(format!(
+        return Err(Error::NeedsRebuild(format!(
             "{datadir} had data at the last start but has none: mount its file system, or run `baton \
              rebuild`"
         )));

@@ -4,6 +4,7 @@ mod attributes;
 mod audit;
 mod backlog;
 mod cluster;
+mod failure;
 pub(crate) mod history;
 pub(crate) mod locks;
 mod rebuild;

@@ -1,0 +1,237 @@
+//! Predicts a failover: the agents' own promotion decision, combined with what would keep Pacemaker from asking for it.
+
+use serde::Serialize;
+
+use super::service::{Service, is_up};
+use crate::cluster::configuration::Resource;
+use crate::context::{ClusterContext, PROMOTED};
+use crate::mysql::admin::overview::{Access, ConditionKind, FailedAction, Member, Overview, Takeover};
+
+/// What happens if the primary is lost now, or what is about to happen if there is none.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Prediction {
+    /// The predicted result.
+    pub(crate) outcome: Outcome,
+    /// The nodes with the highest promotion score, one of which Pacemaker promotes.
+    pub(crate) successors: Vec<String>,
+    /// Why there is no successor; null if there is one. The wording may change.
+    pub(crate) reason: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Outcome {
+    /// A successor is promoted with every committed transaction.
+    Lossless,
+    /// A successor is promoted without proof that it has every committed transaction.
+    MayLose,
+    /// No other node is promoted.
+    Impossible,
+    /// The state is changing, or a part of it cannot be read.
+    Unknown,
+}
+
+/// A node whose server could be asked whether it would take over.
+#[derive(Debug)]
+pub(crate) struct Candidate {
+    pub(crate) node: String,
+    /// Why it would not be promoted.
+    pub(crate) obstacle: Option<String>,
+    pub(crate) is_proven: bool,
+    score: Option<i64>,
+}
+
+/// The other nodes if these were lost, in Pacemaker's order of preference.
+pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[&str]) -> Vec<Candidate> {
+    let mut candidates = Vec::new();
+    for (node, takeover) in overview.without(lost) {
+        let Some(member) = overview.member(node) else { continue };
+        let obstacle = match &takeover {
+            Takeover::Refused(reason) => Some(reason.to_string()),
+            Takeover::Safe | Takeover::Unproven => held_back(context, member),
+        };
+        candidates.push(Candidate {
+            node: node.to_owned(),
+            obstacle,
+            is_proven: takeover == Takeover::Safe,
+            score: context.score(node).max(member.next_score()),
+        });
+    }
+    candidates.sort_by_key(|candidate| std::cmp::Reverse(candidate.score));
+    candidates
+}
+
+/// Why a node would not become primary although it has the data.
+fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
+    let (status, node) = (context.cluster.as_ref().ok()?, member.node.as_str());
+    let mut instances = status.of(&context.resource.id);
+    let instance = instances.find(|instance| instance.nodes.iter().any(|name| name == node));
+    let failure = member.failure_of(FailedAction::Promote);
+    // A promotion kills the sessions that block the applier, and the agent restores the score as soon as the primary is gone.
+    let is_withdrawn = context.score(node).is_some_and(|score| score < 0) && !member.has(ConditionKind::ApplierBlocked);
+    let reason = if status.maintenance || status.node(node)?.maintenance {
+        "it is in maintenance mode"
+    } else if !context.is_ready(node) {
+        "it is in standby or not a full member of the cluster"
+    } else if instance.is_some_and(|instance| !instance.managed || instance.blocked) {
+        "Pacemaker does not manage its server"
+    } else if has_target_role(&context.resource, &["stopped", "unpromoted", "slave"]) {
+        "the resource's target-role prevents promotions"
+    } else if is_banned(context, node) {
+        "a location constraint bans the primary from it"
+    } else if context.primary().is_none() && failure.is_some_and(|failure| failure.attempts > 1) {
+        "its promotion keeps failing"
+    } else if is_withdrawn {
+        let condition = member.condition.as_ref();
+        condition.map_or("its agent has withdrawn its promotion score", |it| &it.reason)
+    } else {
+        return None;
+    };
+    Some(reason.to_owned())
+}
+
+fn has_target_role(resource: &Resource, roles: &[&str]) -> bool {
+    let role = resource.meta.get("target-role");
+    role.is_some_and(|role| roles.contains(&role.to_ascii_lowercase().as_str()))
+}
+
+fn is_banned(context: &ClusterContext, node: &str) -> bool {
+    context.configuration.constraints().iter().any(|constraint| {
+        context.resource.is_called(constraint.text("rsc"))
+            && constraint.text("node") == node
+            && constraint.text("score") == "-INFINITY"
+            && PROMOTED.contains(&constraint.text("role"))
+    })
+}
+
+pub(super) fn predict(
+    context: &ClusterContext,
+    overview: &Overview,
+    (service, primary): (Service, Option<&str>),
+    candidates: &[Candidate],
+) -> Prediction {
+    let without_successor = |outcome, reason: String| Prediction {
+        outcome,
+        successors: Vec::new(),
+        reason: Some(reason),
+    };
+    if let Some((outcome, reason)) = cluster_obstacle(context, overview, service, primary) {
+        return without_successor(outcome, reason);
+    }
+    let mut eligible: Vec<&Candidate> = candidates.iter().filter(|it| it.obstacle.is_none()).collect();
+    let Some(best) = eligible.first().map(|candidate| candidate.score) else {
+        if overview.unheard.is_some() {
+            let reason = "this node cannot read the agents' reports; run `baton status` on another node";
+            return without_successor(Outcome::Unknown, reason.to_owned());
+        }
+        let reason = match (candidates.first(), primary) {
+            (Some(it), _) => format!(
+                "{} cannot be promoted: {}",
+                it.node,
+                it.obstacle.as_deref().unwrap_or("")
+            ),
+            (None, Some(primary)) => format!("no server other than {primary} is available"),
+            (None, None) => "no database server responds".to_owned(),
+        };
+        return without_successor(Outcome::Impossible, reason);
+    };
+    if let Some(node) = overview.departing_replica().filter(|_| service.is_writable()) {
+        let reason = format!("{node} has stopped replicating and still counts as a semi-sync replica");
+        return without_successor(Outcome::Unknown, reason);
+    }
+    eligible.retain(|candidate| candidate.score == best);
+    let is_proven = eligible.iter().all(|candidate| candidate.is_proven);
+    Prediction {
+        outcome: if is_proven { Outcome::Lossless } else { Outcome::MayLose },
+        successors: eligible.iter().map(|candidate| candidate.node.clone()).collect(),
+        reason: None,
+    }
+}
+
+/// What decides the outcome before any candidate is considered.
+fn cluster_obstacle(
+    context: &ClusterContext,
+    overview: &Overview,
+    service: Service,
+    primary: Option<&str>,
+) -> Option<(Outcome, String)> {
+    match service {
+        Service::Starting => return Some((Outcome::Unknown, "Pacemaker needs up to 20 s to start".to_owned())),
+        Service::NoQuorum => return Some((Outcome::Impossible, "there is no quorum".to_owned())),
+        _ => {}
+    }
+    let primary = primary?;
+    if is_fencing_stopped(context) {
+        let reason = format!("all fencing devices are stopped, so {primary} cannot be fenced if it is lost");
+        return Some((Outcome::Impossible, reason));
+    }
+    if !is_up(context, primary) {
+        return None;
+    }
+    if overview.members.len() > 1 && context.votes.is_some_and(|votes| !votes.survive_another_loss()) {
+        return Some((
+            Outcome::Impossible,
+            format!("the cluster would lose quorum without {primary}"),
+        ));
+    }
+    let is_hidden = |member: &&Member| member.node != primary && matches!(member.access, Access::Denied(_));
+    let hidden = &overview.members.iter().find(is_hidden)?.node;
+    Some((Outcome::Unknown, format!("{hidden} rejects the replication account")))
+}
+
+fn is_fencing_stopped(context: &ClusterContext) -> bool {
+    let is_off = |name| context.configuration.option(name) == Some("false");
+    if is_off("fencing-enabled") || is_off("stonith-enabled") || context.has_watchdogs() {
+        return false;
+    }
+    let mut devices = context.configuration.resources();
+    devices.retain(|resource| resource.agent.starts_with("stonith:"));
+    !devices.is_empty() && devices.iter().all(|device| has_target_role(device, &["stopped"]))
+}
+
+/// The second line of the status.
+pub(super) fn describe(
+    context: &ClusterContext,
+    overview: &Overview,
+    (service, primary): (Service, Option<&str>),
+    prediction: &Prediction,
+) -> String {
+    let (successor, reason) = (
+        prediction.successors.join(" or "),
+        prediction.reason.as_deref().unwrap_or(""),
+    );
+    let loss = match prediction.outcome {
+        Outcome::Impossible if service == Service::NoQuorum => return restore_quorum(context),
+        Outcome::Impossible => return format!("A failover now is impossible: {reason}."),
+        Outcome::Unknown => return format!("The outcome of a failover is unknown: {reason}."),
+        Outcome::Lossless => "",
+        Outcome::MayLose => ", and the most recent transactions may be lost",
+    };
+    let has_backlog = |node: &String| overview.member(node).is_some_and(|member| member.backlog.is_some());
+    match primary {
+        Some(primary) if service == Service::PrimaryLost => {
+            format!("{successor} takes over as soon as {primary} is fenced{loss}.")
+        }
+        Some(_) if loss.is_empty() => format!("A failover now loses nothing: {successor} takes over."),
+        Some(_) => format!("A failover now promotes {successor}{loss}."),
+        None if prediction.successors.iter().all(has_backlog) => {
+            format!("{successor} can be promoted once it has applied its backlog.")
+        }
+        None => format!("{successor} can be promoted: waiting for Pacemaker."),
+    }
+}
+
+fn restore_quorum(context: &ClusterContext) -> String {
+    let mut away = context.configuration.nodes();
+    away.retain(|node| !is_up(context, node));
+    let help = format!("Start {}, or repair the network between the nodes.", away.join(" or "));
+    match (&away[..], context.votes) {
+        // Two nodes wait for each other after a boot, because the other one may have newer data.
+        ([away], Some(votes)) if votes.expected == 2 => {
+            format!("{help} If it is permanently lost: baton confirm-off {away}")
+        }
+        _ => help,
+    }
+}

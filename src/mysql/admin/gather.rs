@@ -1,0 +1,197 @@
+//! Takes an [`Overview`]: asks all servers and agents at the same time.
+
+use std::collections::BTreeMap;
+use std::net::UdpSocket;
+use std::time::Duration;
+
+use super::overview::{Access, Member, Overview};
+use crate::cluster::configuration::{Configuration, Resource};
+use crate::error::{Error, Result};
+use crate::mysql::agent::host::Host;
+use crate::mysql::config::{self, Config};
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::node::ClusterState;
+use crate::mysql::server::observe;
+use crate::mysql::state::{AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Request, Seen, Server};
+use crate::mysql::stored;
+use crate::ocf::env::Context;
+use crate::sys::deadline::Deadline;
+use crate::sys::parallel::{at_once, both};
+use crate::sys::resolve;
+
+/// Commits that wait this long for an acknowledgement, while none completes, count as blocked.
+const STALL: Duration = Duration::from_millis(600);
+
+/// What the agents published last, by node.
+#[derive(Default)]
+struct Reports {
+    statuses: BTreeMap<String, AckerStatus>,
+    conditions: BTreeMap<String, Condition>,
+    backlogs: BTreeMap<String, Backlog>,
+    failures: BTreeMap<String, ActionFailure>,
+}
+
+impl Overview {
+    /// `patience` is how long a server may take to respond.
+    ///
+    /// # Errors
+    /// When the resource's parameters are not valid.
+    pub(crate) fn gather(
+        resource: &Resource,
+        configuration: &Configuration,
+        own_name: &str,
+        nodes: &[String],
+        patience: Duration,
+    ) -> Result<Overview> {
+        let (context, config) = config::of(resource, own_name, 2 * patience)?;
+        let epoch = stored::epoch(configuration, &resource.id).unwrap_or_default();
+        let ask = |node: &String| {
+            if node == own_name {
+                local(&config, node, patience)
+            } else {
+                remote(&config, node, patience)
+            }
+        };
+        let (mut members, reports) = both(|| at_once(nodes, ask), || reports(&context, &config));
+        let (mut reports, unheard) = match reports {
+            Ok(reports) => (reports, None),
+            Err(error) => (Reports::default(), Some(error)),
+        };
+        for member in &mut members {
+            add_reports(member, &mut reports, epoch.as_ref());
+        }
+        Ok(Overview {
+            instances: context.instances,
+            unreadable: stored::unreadable(configuration, &resource.id),
+            epoch,
+            members,
+            unheard,
+            config,
+        })
+    }
+}
+
+fn reports(context: &Context, config: &Config) -> Result<Reports> {
+    let host = || Host::open(context, config, None);
+    let ((statuses, backlogs), (conditions, failures)) = both(
+        || both(|| host()?.acker_statuses(), || host()?.backlogs()),
+        || both(|| host()?.conditions(), || host()?.failures()),
+    );
+    Ok(Reports {
+        statuses: statuses?,
+        conditions: conditions?,
+        backlogs: backlogs.unwrap_or_default(),
+        failures: failures.unwrap_or_default(),
+    })
+}
+
+fn add_reports(member: &mut Member, reports: &mut Reports, epoch: Option<&Epoch>) {
+    let node = &member.node;
+    member.condition = reports.conditions.remove(node).or(member.condition.take());
+    member.failure = reports.failures.remove(node);
+    if member.server.as_ref().is_ok_and(|it| !it.gtids.pending().is_empty()) {
+        member.backlog = reports.backlogs.remove(node);
+    }
+    member.status = reports.statuses.remove(node);
+    let (Some(status), Some(epoch)) = (&member.status, epoch) else {
+        return;
+    };
+    // The node's own agent notices this a few seconds later.
+    if status.predates(node, Some(epoch)) {
+        member.condition = Some(Reason::OlderGeneration.condition());
+    }
+    let is_used = status.request == Request::Number(status.acker.number);
+    member.acknowledges = epoch.required > 0 && is_used && epoch.ackers.get(node) == Some(&status.acker.number);
+}
+
+fn remote(config: &Config, node: &str, patience: Duration) -> Member {
+    let ask = || observe::remote(config, node, patience);
+    match ask() {
+        Ok(server) => responding(config, node, server, || ask().ok()),
+        Err(error) => silent(node, error.cause().to_string(), access(&error)),
+    }
+}
+
+/// Asks as the administrator, which also works without the network or the replication account, and as the other nodes do.
+fn local(config: &Config, node: &str, patience: Duration) -> Member {
+    let ask = || observe::local(config, patience);
+    let (seen, as_peer) = both(ask, || as_peer(config, node, patience));
+    let (answer, refusal) = match seen {
+        Ok(Seen::Running(_, Answer::Server(server))) => (Ok(*server), None),
+        Ok(Seen::Running(_, Answer::Refused(how))) => (Err(how.clone()), Some(Reason::AgentRefused(how))),
+        Ok(Seen::Running(_, Answer::Silent(how))) => (Err(how), None),
+        Ok(Seen::Absent) => (Err("no server is running".to_owned()), None),
+        Err(error) => (Err(error.to_string()), None),
+    };
+    let mut member = match (answer, as_peer) {
+        (Ok(server), as_peer) => {
+            let mut member = responding(config, node, server, || ask().ok()?.server().cloned());
+            if let Some(Err(error)) = as_peer {
+                member.access = access(&error);
+            }
+            member
+        }
+        (Err(_), Some(Ok(server))) => responding(config, node, server, || observe::remote(config, node, patience).ok()),
+        (Err(_), Some(Err(error))) => silent(node, error.cause().to_string(), access(&error)),
+        (Err(how), None) if refusal.is_some() => silent(node, how, Access::Open),
+        (Err(how), None) => silent(node, how.clone(), Access::Failed(how)),
+    };
+    member.condition = refusal.as_ref().map(Reason::condition);
+    member
+}
+
+/// What the other nodes get from this node's server; none if that cannot be tested from here.
+fn as_peer(config: &Config, node: &str, patience: Duration) -> Option<Result<Server>> {
+    if !config.policy.promotable {
+        return None;
+    }
+    let addresses = resolve::addresses(&config.address_of(node), 0, Deadline::after(patience)).ok()?;
+    // An address that is not on this machine, as behind NAT, may be reachable from elsewhere only.
+    let address = addresses.into_iter().find(|address| UdpSocket::bind(address).is_ok())?;
+    let answer = observe::remote(config, node, patience);
+    // The account and the listening socket need not cover the loopback interface.
+    (answer.is_ok() || !address.ip().is_loopback()).then_some(answer)
+}
+
+fn access(error: &Error) -> Access {
+    match error.cause() {
+        cause @ Error::Sql { .. } => Access::Denied(cause.to_string()),
+        cause => Access::Failed(cause.to_string()),
+    }
+}
+
+fn responding(config: &Config, node: &str, server: Server, ask_again: impl Fn() -> Option<Server>) -> Member {
+    Member {
+        source: server.link.as_ref().map(|link| config.node_at(&link.source)),
+        stalled: is_stalled(&server, ask_again),
+        server: Ok(server),
+        ..silent(node, String::new(), Access::Open)
+    }
+}
+
+pub(super) fn silent(node: &str, error: String, access: Access) -> Member {
+    Member {
+        node: node.to_owned(),
+        source: None,
+        server: Err(error),
+        status: None,
+        access,
+        acknowledges: false,
+        stalled: false,
+        condition: None,
+        failure: None,
+        backlog: None,
+    }
+}
+
+/// A busy primary always has waiting commits, so only a lack of progress counts.
+fn is_stalled(first: &Server, ask_again: impl Fn() -> Option<Server>) -> bool {
+    if first.read_only || first.semi_sync.waiting == 0 {
+        return false;
+    }
+    let progress = Deadline::after(STALL).poll("a commit", STALL / 4, || {
+        let is_stuck = |now: Server| now.semi_sync.waiting > 0 && now.binlog_position == first.binlog_position;
+        Ok((!ask_again().is_some_and(is_stuck)).then_some(()))
+    });
+    progress.is_err()
+}

@@ -1,0 +1,111 @@
+//! A healthy cluster, and the faults that the tests of the health model plant in it.
+
+use std::collections::BTreeMap;
+
+use super::*;
+use crate::cluster::configuration::Resource;
+use crate::mysql::admin::gather::silent;
+use crate::mysql::config;
+use crate::mysql::decide::tests::{epoch, gtids, server};
+use crate::mysql::state::{Acker, Request};
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Fault {
+    AdminRefused,
+    ApplierBlocked,
+    ApplierFailed,
+    ConnectionFails,
+    GlobalLock,
+    NoSemiSyncClient,
+    ReadOnly,
+    /// Seen from another node.
+    Silent,
+}
+
+/// n1 is the primary of these semi-sync replicas.
+pub(crate) fn healthy(resource: &Resource, replicas: &[&str]) -> Overview {
+    let (_, config) = config::of(resource, "n1", Duration::from_secs(1)).unwrap();
+    let mut primary = Server {
+        read_only: false,
+        link: None,
+        server_id: 1,
+        gtids: gtids("0-1-5", "", ""),
+        ..server()
+    };
+    primary.semi_sync.source_enabled = true;
+    primary.semi_sync.clients = replicas.len();
+    let mut acker = Acker::default();
+    acker.begin(1, 3, Some(server().relay_log));
+    let member = |node: &str, server| Member {
+        server: Ok(server),
+        ..silent(node, String::new(), Access::Open)
+    };
+    let mut members = vec![member("n1", primary)];
+    members.extend(replicas.iter().map(|node| Member {
+        source: Some("n1".to_owned()),
+        acknowledges: true,
+        status: Some(AckerStatus {
+            acker: acker.clone(),
+            request: Request::Number(1),
+            quarantined: false,
+            generation: None,
+            skipped: None,
+        }),
+        ..member(node, server())
+    }));
+    Overview {
+        config,
+        instances: Some(members.len()),
+        unreadable: None,
+        epoch: Some(Epoch {
+            required: 1,
+            ackers: replicas.iter().map(|node| ((*node).to_owned(), 1)).collect(),
+            ..epoch("n1", 3, "0-1-5")
+        }),
+        members,
+        unheard: None,
+    }
+}
+
+impl Member {
+    pub(crate) fn plant(&mut self, fault: Fault) {
+        let error = |code, text: &str| {
+            let text = text.to_owned();
+            Some(ThreadError { code, text })
+        };
+        let server = self.server.as_mut().unwrap();
+        match (fault, &mut server.link) {
+            (Fault::AdminRefused, _) => self.condition = Some(Reason::AgentRefused("1045".to_owned()).condition()),
+            (Fault::ApplierBlocked, _) => self.condition = Some(Reason::ApplierBlocked("rows".to_owned()).condition()),
+            (Fault::GlobalLock, _) => self.condition = Some(Reason::WritesLocked.condition()),
+            (Fault::NoSemiSyncClient, _) => server.semi_sync.clients = 0,
+            (Fault::ReadOnly, _) => server.read_only = true,
+            (Fault::ApplierFailed, Some(link)) => {
+                (link.applier, link.applier_error) = (Thread::Stopped, error(1062, "Duplicate entry"));
+            }
+            (Fault::ConnectionFails, Some(link)) => {
+                (link.receiver, link.receiver_error) = (Thread::Connecting, error(2026, "certificate has expired"));
+            }
+            (Fault::ApplierFailed | Fault::ConnectionFails, None) => panic!("{} is not a replica", self.node),
+            (Fault::Silent, _) => self.server = Err("no response".to_owned()),
+        }
+    }
+}
+
+#[test]
+fn a_replica_that_nobody_waits_for_takes_part_only_where_that_is_wanted() {
+    let takes_part = |replication: &str, acknowledges, node| {
+        let resource = Resource {
+            id: "db".to_owned(),
+            parameters: BTreeMap::from([("replication".to_owned(), replication.to_owned())]),
+            ..Resource::default()
+        };
+        let mut overview = healthy(&resource, &["n2"]);
+        overview.members[1].acknowledges = acknowledges;
+        overview.takes_part(node)
+    };
+    assert!(takes_part("semi-sync", true, "n2"));
+    assert!(!takes_part("semi-sync", false, "n2"));
+    assert!(takes_part("async", false, "n2"));
+    assert!(!takes_part("async", false, "n3"));
+}
