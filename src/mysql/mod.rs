@@ -119,6 +119,7 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
     // Commands on other nodes reach this agent through a probe.
     if context.probe && context.promotable {
         best_effort("answer a request for a copy", reseed::give::answer(context));
+        best_effort("answer a request for a check", admin::options::answer(context, config));
     }
     let outcome = actions::unreadable::monitor(host);
     best_effort("add the last promotion to the history", host.note_promotion());

@@ -10,6 +10,7 @@ use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::problems::Problem;
 use crate::health::summary::summarize;
+use crate::mysql::admin::options;
 use crate::output::{self, confirm};
 use crate::sys::deadline::Deadline;
 
@@ -170,7 +171,7 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
         output::say("A switchover precedes the last restart: writes pause for about a second.");
     }
     context.name_others(&nodes);
-    if !confirm("Continue?", yes)? {
+    if !confirm("Continue?", yes)? || !options_are_valid(context, &nodes) {
         return Ok(Health::Degraded);
     }
     for node in nodes {
@@ -200,6 +201,32 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
         true => Health::Fine,
         false => Health::Degraded,
     })
+}
+
+/// A server that rejects its options would not come back, so all are checked before the first one is stopped.
+fn options_are_valid(context: &ClusterContext, nodes: &[String]) -> bool {
+    let mut are_valid = true;
+    for node in nodes {
+        // A single server's agent takes no requests, and nothing is lost by trying to start one that is down.
+        if !context.resource.is_promotable() || !context.runs_on(&context.resource.id, node) {
+            continue;
+        }
+        match options::ask(&context.resource, &context.own_name, node, || context.probe(node)) {
+            Ok(None) => {}
+            Ok(Some(errors)) => {
+                let text = format!("the server will not start with its current configuration: {errors}");
+                Problem::on(node, text, None).print();
+                are_valid = false;
+            }
+            Err(error) => output::say_wrapped("", &format!("The configuration of {node} was not checked: {error}")),
+        }
+    }
+    if !are_valid {
+        output::say("No server was stopped. Fix the configuration and rerun the command.");
+    }
+    // Until a probe has finished, Pacemaker does not know the role of its node.
+    context.await_idle(SETTLE);
+    are_valid
 }
 
 /// Hands over what this node is primary of, because it shuts down. Never holds up the shutdown by a failure: Pacemaker will do the rest.

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::options;
 use super::overview::{Member, Overview};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
@@ -49,10 +50,15 @@ impl Host {
             config.admin.login().map(drop),
             config.replication.credentials.login().map(drop),
         ];
-        let problems: Vec<String> = checks
+        let mut problems: Vec<String> = checks
             .into_iter()
             .filter_map(|check| Some(check.err()?.to_string()))
             .collect();
+        if let Ok(Some(errors)) = options::rejection(&config) {
+            problems.push(format!(
+                "the server will not start with its current configuration: {errors}"
+            ));
+        }
         let others = nodes.iter().filter(|node| *node != own_name);
         Ok(Host {
             peers: others.map(|node| (node.clone(), config.address_of(node))).collect(),

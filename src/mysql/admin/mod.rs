@@ -2,6 +2,7 @@
 
 mod gather;
 pub(crate) mod inspect;
+pub(crate) mod options;
 pub(crate) mod overview;
 pub(crate) mod provision;
 pub(crate) mod repair;

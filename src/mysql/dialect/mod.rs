@@ -18,7 +18,7 @@ pub(crate) mod tuning;
 
 use serde::{Deserialize, Serialize};
 
-use super::connection::Connection;
+use super::connection::{Connection, quote};
 use super::decide::start::Recovery;
 use super::node::Database;
 use super::state::Server;
@@ -131,6 +131,18 @@ fn has_data(connection: &mut Connection, server: &Server) -> Result<bool> {
         return Ok(true);
     }
     Ok(connection.row(HAS_DATA)?.number(&["found"])? > 0)
+}
+
+/// Whether the server has a variable or a plugin with the name of this option.
+pub(crate) fn has_option(connection: &mut Connection, option: &str) -> Result<bool> {
+    let name = option.replace('-', "_");
+    let short = quote(name.trim_start_matches("skip_").trim_start_matches("plugin_"));
+    let variables = format!(
+        "SHOW GLOBAL VARIABLES WHERE Variable_name IN ({}, {short})",
+        quote(&name)
+    );
+    let plugins = format!("SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = {short}");
+    Ok(!connection.rows(&variables)?.is_empty() || !connection.rows(&plugins)?.is_empty())
 }
 
 /// Whether a statement ended with this error because the account lacks a privilege.
