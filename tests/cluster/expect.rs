@@ -6,6 +6,7 @@ use crate::family::{POSITION, Words};
 use crate::health::{self, View};
 use crate::lab::{Node, Result};
 use crate::play::Play;
+use crate::prediction;
 use crate::report::Timed;
 use crate::screen::pause;
 use crate::script::Expect;
@@ -32,7 +33,10 @@ impl Play<'_> {
             }
             Expect::APrimary => self.reigns(expect, |_| true),
             Expect::NoFailover(seconds) => self.stays(expect, Duration::from_secs(seconds)),
-            Expect::Nobody(seconds) => self.nobody(expect, Duration::from_secs(seconds)),
+            Expect::Nobody(seconds) => {
+                self.nobody(expect, Duration::from_secs(seconds))?;
+                self.compare(None)
+            }
             Expect::ClosedWithin(millis) => self.closes(expect, Duration::from_millis(millis)),
             Expect::Says(who, words) => {
                 let words = words.of(self.stage.lab.family());
@@ -46,6 +50,7 @@ impl Play<'_> {
             Expect::CaughtUp(who) => self.catches_up(expect, self.cast.node(who)),
             Expect::Answers(who, question, answer) => self.answers(expect, self.cast.node(who), question, answer),
             Expect::Prints(who, command, words) => self.prints(expect, self.cast.node(who), command, words),
+            Expect::Verdict(words) => self.await_that(expect, || self.all_say(words)),
             Expect::Whole => {
                 self.replicating()?;
                 self.stage.whole().map(drop)
@@ -78,7 +83,7 @@ impl Play<'_> {
         if node != self.cast.now() {
             self.cast.reign.push(node);
         }
-        Ok(())
+        self.compare(Some(node))
     }
 
     fn stays(&self, expect: Expect, time: Duration) -> Result<()> {
@@ -186,6 +191,23 @@ impl Play<'_> {
                 None => Ok(()),
             }
         })
+    }
+
+    fn all_say(&self, words: &[&str]) -> Result<()> {
+        let mut first = None;
+        for node in self.stage.lab.nodes() {
+            let status = prediction::status(self.stage.lab, node)?;
+            let text = status.to_string();
+            if let Some(missing) = words.iter().find(|words| !text.contains(&self.cast.fill(words))) {
+                return Err(format!("{missing} is not in the status on {node}: {text}"));
+            }
+            let verdict = prediction::verdict(&status);
+            let first = first.get_or_insert_with(|| verdict.clone());
+            if verdict != *first {
+                return Err(format!("{node} says {verdict}, and {} says {first}", Node::FIRST));
+            }
+        }
+        Ok(())
     }
 
     fn says(&self, expect: Expect, node: Node, words: &str) -> Result<()> {

@@ -19,6 +19,7 @@ mod lab;
 #[path = "../../src/cluster/timeline.rs"]
 mod marks;
 mod play;
+mod prediction;
 mod report;
 mod screen;
 mod script;

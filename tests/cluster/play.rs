@@ -7,6 +7,7 @@ use crate::console::Console;
 use crate::family::Words;
 use crate::ipv6;
 use crate::lab::{Fault, Node, Result};
+use crate::prediction::Prediction;
 use crate::report::Timed;
 use crate::screen::pause;
 use crate::script::{Cast, Step};
@@ -39,6 +40,8 @@ pub(crate) struct Play<'s> {
     /// The nodes to which something was done that may have killed their server.
     pub(super) hit: Vec<Node>,
     pub(super) steps: Vec<Entry>,
+    pub(super) prediction: Option<Prediction>,
+    pub(super) predictions_confirmed: usize,
     sessions: Sessions,
     consoles: Vec<Console>,
     /// The client who knows the IPv6 address only.
@@ -56,6 +59,7 @@ pub(crate) struct Played {
     pub(crate) samples: Vec<(Node, Vec<Sample>)>,
     pub(crate) steps: Vec<Entry>,
     pub(crate) timed: Vec<Timed>,
+    pub(crate) predictions_confirmed: usize,
 }
 
 impl Played {
@@ -97,6 +101,8 @@ impl<'s> Play<'s> {
             timed: Vec::new(),
             hit: Vec::new(),
             steps: Vec::new(),
+            prediction: None,
+            predictions_confirmed: 0,
             sessions: Sessions::default(),
             consoles: Vec::new(),
             over_ipv6: None,
@@ -110,7 +116,9 @@ impl<'s> Play<'s> {
     }
 
     fn follow(&mut self, script: &[Step]) -> Result<()> {
+        let mut previous = None;
         for step in script {
+            self.predict(*step, previous.replace(*step))?;
             let now = Instant::now();
             let what = step.describe(&self.cast);
             self.stage.screen.step(&what);
@@ -141,6 +149,7 @@ impl<'s> Play<'s> {
             samples: self.witness.finish()?,
             steps: self.steps,
             timed: self.timed,
+            predictions_confirmed: self.predictions_confirmed,
         })
     }
 

@@ -29,6 +29,8 @@ pub(crate) struct Report {
     pub(crate) problems: Vec<String>,
     /// What else has a bound.
     pub(crate) timed: Vec<Timed>,
+    /// How often the cluster did what `baton status` had predicted. Anything else is among the problems.
+    pub(crate) predictions_confirmed: usize,
 }
 
 /// What took its time, and how long it may take.
@@ -84,12 +86,13 @@ impl Report {
     pub(crate) fn summary(&self) -> String {
         format!(
             "{}: longest gap seen by the client {}, acknowledged writes {}, lost writes {}, moments with two writable \
-             servers {}, primary {}, {:.1} s in all",
+             servers {}, predictions confirmed {}, primary {}, {:.1} s in all",
             self.act.name,
             self.gap.map_or_else(|| "unknown".to_owned(), millis),
             self.acknowledged,
             self.lost(),
             self.two_writable,
+            self.predictions_confirmed,
             self.reign(),
             self.took.as_secs_f64(),
         )

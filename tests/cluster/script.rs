@@ -89,6 +89,8 @@ pub(crate) enum Expect {
     Answers(Who, Words, &'static str),
     /// A command on a node prints all of these words, at last. `exit status N` ends what it prints.
     Prints(Who, &'static str, &'static [Words]),
+    /// `baton status --json` gives the same verdict on all nodes, at last, and has all of these words on each.
+    Verdict(&'static [&'static str]),
     /// One primary, everybody follows it, and the cluster remembers no failure.
     Whole,
 }
@@ -187,6 +189,7 @@ impl Expect {
             Expect::CaughtUp(who) => format!("waiting until {} has caught up", cast.node(who)),
             Expect::Answers(who, _, answer) => format!("waiting for {} to answer {answer}", cast.node(who)),
             Expect::Prints(who, command, _) => format!("waiting for what `{command}` prints on {}", cast.node(who)),
+            Expect::Verdict(_) => "waiting for the same verdict on all nodes".to_owned(),
             Expect::Whole => "waiting for a healthy cluster".to_owned(),
         }
     }

@@ -115,6 +115,7 @@ impl<'a> Stage<'a> {
             entries,
             problems,
             timed: played.timed,
+            predictions_confirmed: played.predictions_confirmed,
         };
         if self.screen.shows_steps() || !report.faults().is_empty() {
             let (entries, unread) = timeline::gather(self.lab, mark);

@@ -17,7 +17,7 @@ pub(super) const ACTS: &[Act] = &[
             Expect(Prints(
                 Primary,
                 "timeout 2.5 baton status",
-                &[both("{replica} no answer")],
+                &[both("{replica} unreachable")],
             )),
             Expect(Prints(
                 Primary,

@@ -1,6 +1,7 @@
 //! The administrator's commands, on a healthy cluster and where they are needed. What `status` and `explain` say about faults is
 //! checked in the acts about those faults.
 
+use super::status::{CORRECT, MISTYPE, UNKNOWN_VARIABLE};
 use super::{Act, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME};
 use crate::family::{Family, Words, both};
 use crate::lab::Fault::{Kill, PowerOff, PowerOn};
@@ -28,7 +29,7 @@ const ASKED: Words = both(
     "rm --force /tmp/answer; \
      { (until test -e /tmp/answer; do sleep 0.1; done; echo y) | \
      script --quiet --command 'baton switchover {replica}' /dev/null; } >/tmp/asked 2>&1 & \
-     until grep --quiet 'Go on' /tmp/asked; do sleep 0.1; done",
+     until grep --quiet 'Continue' /tmp/asked; do sleep 0.1; done",
 );
 
 const OF_AN_OLD_VERSION: Words = both("printf 10.5.9-MariaDB | tee /var/lib/mysql/*_upgrade_info");
@@ -36,6 +37,7 @@ const IS_UPGRADED: &str = "cat /var/lib/mysql/*_upgrade_info | grep --invert-mat
 const AS_JSON: &str = r#"python3 -c "import json, os
 status, history, _, _ = (json.load(os.popen('baton %s --json' % it)) for it in ['status', 'history', 'explain', 'doctor'])
 print(status['state'], status['primary'], status['failover_safe'], history[0]['to'])""#;
+const TIMED_MOVES: &str = "baton history 3 | grep --count 'demotion started'";
 const WATCH: &str = "timeout 3 baton status --watch | grep --count --max-count=2 'is primary since'";
 
 pub(super) const ACTS: &[Act] = &[
@@ -55,21 +57,17 @@ pub(super) const ACTS: &[Act] = &[
             Expect(Prints(
                 Primary,
                 "baton switchover {replica} --yes",
-                &[both("is primary already")],
+                &[both("is already the primary")],
             )),
             Expect(Prints(
                 Primary,
                 "baton history 1",
                 &[
                     both("{primary} -> {replica} switchover; nothing was lost"),
-                    both("the new primary took writes"),
+                    both("new primary writable"),
                 ],
             )),
-            Expect(Prints(
-                Primary,
-                "baton switchover --dry-run",
-                &[both("as the last time")],
-            )),
+            Expect(Prints(Primary, "baton switchover --dry-run", &[both("as last time")])),
             Expect(Prints(
                 Primary,
                 AS_JSON,
@@ -80,6 +78,10 @@ pub(super) const ACTS: &[Act] = &[
             // As its unit does when the node shuts down.
             Baton(Replica, "handover"),
             Expect(NewPrimary),
+            // Sooner than its monitor adds the promotion to the history.
+            Baton(Replica, "switchover {replica} --yes"),
+            Expect(PrimaryOn(Replica)),
+            Expect(Prints(Primary, TIMED_MOVES, &[both("3 exit status 0")])),
         ],
     },
     Act {
@@ -113,11 +115,15 @@ pub(super) const ACTS: &[Act] = &[
                 &[both("{primary} is already in standby")],
             )),
             Shell(Primary, both("touch /tmp/answer")),
-            Expect(Prints(Primary, "cat /tmp/asked", &[both("has changed meanwhile")])),
+            Expect(Prints(
+                Primary,
+                "cat /tmp/asked",
+                &[both("has changed in the meantime")],
+            )),
             Expect(Prints(
                 Replica,
                 "timeout 2.5 baton status",
-                &[both("{primary}: paused baton unstandby {primary}")],
+                &[both("{primary}: in standby baton unstandby {primary}")],
             )),
             In(Family::MariaDb, &[Shell(Primary, OF_AN_OLD_VERSION)]),
             Baton(Replica, "unstandby {primary}"),
@@ -158,6 +164,13 @@ pub(super) const ACTS: &[Act] = &[
                 &[both("baton tune"), both("was started before"), both("baton restart")],
             )),
             Expect(Prints(Replica, "baton tune", &[both("removed sync_relay_log = 1")])),
+            Shell(Primary, MISTYPE),
+            Expect(Prints(
+                Replica,
+                "baton restart {primary} --yes",
+                &[both(UNKNOWN_VARIABLE), both("No server was stopped")],
+            )),
+            Shell(Primary, CORRECT),
             Baton(Replica, "restart --yes"),
             Expect(NewPrimary),
             Expect(Answers(Primary, APPLIER_SETTINGS, "10000 16")),

@@ -33,7 +33,7 @@ const fn rebuild_says(words: &'static [Words]) -> Step {
 }
 
 const HAS_FAILED: Step = rebuild_says(&[both("its previous data is unchanged"), both("ended with 2")]);
-const IS_PAUSED: Step = Expect(Prints(Primary, "baton status", &[both("{replica}: paused")]));
+const IS_PAUSED: Step = Expect(Prints(Primary, "baton status", &[both("{replica}: in standby")]));
 const REBUILD: Step = Baton(Replica, "rebuild {replica} --yes");
 
 /// From the sibling, some megabytes come, and then nothing.
@@ -147,7 +147,7 @@ pub(super) const LARGE: Act = Act {
         Expect(Whole),
         rebuild_until!("arrived 300M"),
         Hit(Replica, PowerOff),
-        Expect(Prints(Replica, "baton status", &[both("{replica}: paused")])),
+        Expect(Prints(Replica, "baton status", &[both("{replica}: in standby")])),
         CleanUp,
         rebuild_until!("arrived 300M"),
         Hit(Primary, Kill),

@@ -30,6 +30,7 @@ mod partition;
 mod purged;
 mod rebuild;
 mod restart;
+mod status;
 mod tls;
 mod upgrade;
 mod voter;
@@ -74,6 +75,7 @@ impl Act {
             (Family::MySql, _) if WITH_ANY_SERVER.contains(&self.name) => None,
             _ if interrupted::ACTS.iter().any(|act| act.name == self.name) => Some(Occasion::NowAndThen),
             _ if upgrade::ACTS.iter().any(|act| act.name == self.name) => Some(Occasion::NowAndThen),
+            _ if status::MORE.iter().any(|act| act.name == self.name) => Some(Occasion::NowAndThen),
             _ if VARIANTS.contains(&self.name) => Some(Occasion::NowAndThen),
             (_, 2) if COMMANDS.contains(&self.name) => Some(Occasion::NowAndThen),
             (Family::MySql, 3) if WITH_BOTH_SERVERS.contains(&self.name) => Some(Occasion::EveryRun),
@@ -99,6 +101,8 @@ const TOPICS: &[&[Act]] = &[
     doctor::ACTS,
     by_hand::ACTS,
     commands::ACTS,
+    status::ACTS,
+    status::MORE,
     applier::ACTS,
     rebuild::ACTS,
     interrupted::ACTS,

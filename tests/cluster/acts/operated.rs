@@ -28,7 +28,12 @@ pub(super) const ACTS: &[Act] = &[
         name: "primary-shut-down",
         story: "the primary's node is shut down in good order, and started again",
         bound: 10,
-        script: &[Hit(Primary, ShutDown), Expect(NewPrimary), Hit(Primary, PowerOn)],
+        script: &[
+            Hit(Primary, ShutDown),
+            Expect(NewPrimary),
+            Hit(Primary, PowerOn),
+            Expect(Prints(Replica, "baton history 1", &[both("0 ms demotion started")])),
+        ],
     },
     Act {
         name: "cluster-shut-down",

@@ -31,7 +31,7 @@ pub(super) const ACTS: &[Act] = &[
                 Primary,
                 "baton status",
                 &[
-                    both("{replica}: paused: is being rebuilt"),
+                    both("{replica}: in standby: is being rebuilt"),
                     both("baton rebuild {replica}"),
                     both("exit status 1"),
                 ],

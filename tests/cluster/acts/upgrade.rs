@@ -151,7 +151,11 @@ pub(super) const ACTS: &[Act] = &[
             Measure,
             Expect(APrimary),
             SAFE,
-            Expect(Prints(Successor, "baton history 1", &[both("it is not proven")])),
+            Expect(Prints(
+                Successor,
+                "baton history 1",
+                &[both("transactions may have been lost")],
+            )),
         ],
     },
 ];

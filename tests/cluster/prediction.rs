@@ -1,0 +1,115 @@
+//! Holds `baton status` to its word: records its prediction before the primary is hit, and compares it with what happens.
+
+use std::time::Instant;
+
+use serde_json::{Value, json};
+
+use crate::lab::{Fault, Lab, Node, Result};
+use crate::play::Play;
+use crate::script::Step;
+use crate::timeline::Entry;
+
+/// A prediction that has not come true or false yet.
+pub(crate) struct Prediction {
+    primary: Node,
+    at: Instant,
+    outcome: String,
+    successors: Vec<Node>,
+}
+
+/// What `baton status --json` prints on a node, whatever its exit status.
+pub(crate) fn status(lab: &Lab, node: Node) -> Result<Value> {
+    let printed = lab.exec(node, &["sh", "-c", "baton status --json 2>&1 || true"])?;
+    serde_json::from_str(&printed).map_err(|_| format!("baton status on {node}: {printed}"))
+}
+
+/// The parts of a status that must not depend on where it was asked for. A server's error may name the client.
+pub(crate) fn verdict(status: &Value) -> Value {
+    let problems = status["problems"].as_array().into_iter().flatten();
+    let problems: Vec<Value> = problems.map(|it| json!([it["node"], it["next"]])).collect();
+    json!([
+        status["state"],
+        status["service"],
+        status["summary"],
+        status["failover"],
+        problems
+    ])
+}
+
+/// Whether a server is on its way back, which may change the outcome in the next second.
+fn is_in_flux(status: &Value) -> bool {
+    let has_problem = |node: &Value| {
+        status["problems"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|it| it["node"] == *node)
+    };
+    status["nodes"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .any(|row| match row["role"].as_str() {
+            Some("replica") => row["acknowledges"] == false && !has_problem(&row["node"]),
+            role => matches!(role, Some("no answer" | "waits" | "joins" | "lost")),
+        })
+}
+
+impl Play<'_> {
+    /// Called before each step. A prediction is about one fault, so any further interference ends it.
+    pub(super) fn predict(&mut self, step: Step, previous: Option<Step>) -> Result<()> {
+        match step {
+            Step::Expect(_) | Step::Write(_) | Step::Pause | Step::Resume | Step::Measure | Step::In(..) => {
+                return Ok(());
+            }
+            _ => self.prediction = None,
+        }
+        let primary = self.cast.now();
+        let Step::Hit(who, fault) = step else { return Ok(()) };
+        // Consecutive faults are meant to be simultaneous.
+        if self.cast.node(who) != primary || fault == Fault::PowerOn || matches!(previous, Some(Step::Hit(..))) {
+            return Ok(());
+        }
+        let status = status(self.stage.lab, primary)?;
+        let what = format!("baton status predicts: {}", status["summary"][1]);
+        self.steps.push(Entry::of_script(self.mark(), Instant::now(), &what));
+        // An old release makes no typed prediction.
+        let failover = &status["failover"];
+        if let Some(outcome) = failover["outcome"].as_str().filter(|_| !is_in_flux(&status)) {
+            let successors = failover["successors"].as_array().into_iter().flatten();
+            self.prediction = Some(Prediction {
+                primary,
+                at: Instant::now(),
+                outcome: outcome.to_owned(),
+                successors: successors.filter_map(|node| Node::named(node.as_str()?)).collect(),
+            });
+        }
+        Ok(())
+    }
+
+    /// Compares the prediction with the node that serves after the fault, or with none serving. Every act checks for lost writes.
+    pub(super) fn compare(&mut self, serving: Option<Node>) -> Result<()> {
+        let Some(prediction) = self.prediction.take().filter(|it| it.outcome != "unknown") else {
+            return Ok(());
+        };
+        let Prediction {
+            primary,
+            outcome,
+            successors,
+            at,
+        } = prediction;
+        let came_true = match serving {
+            None => outcome == "impossible",
+            // "Impossible" holds only as long as the old primary's server stays away.
+            Some(node) if outcome == "impossible" => node == primary || self.witness.closed(primary, at).is_some(),
+            Some(node) => successors.contains(&node),
+        };
+        if !came_true {
+            return Err(format!(
+                "baton status predicted {outcome} {successors:?}, but the primary is {serving:?}"
+            ));
+        }
+        self.predictions_confirmed += 1;
+        Ok(())
+    }
+}
