@@ -9,6 +9,7 @@ use crate::cluster::crm::{self, Object};
 use crate::cluster::status::Status;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
+use crate::health::summary::summarize;
 use crate::mysql::admin::overview::Member;
 use crate::mysql::admin::provision;
 use crate::ocf::env::Env;
@@ -137,24 +138,22 @@ fn crmsh(crm: Command, configuration: &[Object]) -> Result<()> {
 /// Waits until clients can write to this node through the virtual IP.
 pub(super) fn await_promotion() -> Result<()> {
     let mut context = context()?;
-    let (node, mut condition) = (context.own_name.clone(), None);
+    let (node, mut cause) = (context.own_name.clone(), String::new());
     let promoted = Deadline::after(PROMOTION_LIMIT).poll("the promotion", INTERVAL, || {
         context.refresh()?;
-        if let Some(reason) = context.start_failure(&node) {
-            return Err(Error::State(format!(
-                "the server did not start under Pacemaker: {reason}"
-            )));
-        }
         let overview = context.overview()?;
-        let own = overview.member(&node);
-        condition = own.and_then(|member| Some(member.condition.as_ref()?.reason.clone()));
-        let is_writable = own.is_some_and(Member::is_writable) && context.addresses_are_on(&node);
+        let summary = summarize(&context, &overview);
+        cause = summary
+            .problems_of(&node)
+            .map(|found| format!(": {}", found.problem))
+            .collect();
+        if context.start_failure(&node).is_some() {
+            return Err(Error::State("the server did not start under Pacemaker".to_owned()));
+        }
+        let is_writable = overview.member(&node).is_some_and(Member::is_writable) && context.addresses_are_on(&node);
         Ok((is_writable && context.primary().as_ref() == Some(&node)).then_some(()))
     });
-    match (promoted, condition) {
-        (Err(error), Some(reason)) => Err(Error::State(format!("{error}: {reason}"))),
-        (result, _) => result,
-    }
+    promoted.map_err(|error| Error::State(format!("{error}{cause}")))
 }
 
 pub(super) fn delete_resources() -> Result<()> {
