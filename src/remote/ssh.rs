@@ -1,5 +1,6 @@
 //! Reaches a node by SSH: as root, or as the user who ran `sudo baton`, with sudo on the other side.
 
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use super::request::{Reply, Request, Streams};
@@ -79,8 +80,8 @@ impl Login {
         let mut words = vec![self.binary];
         words.extend(request.arguments.iter().map(String::as_str));
         let terminal: &[&str] = match request.streams {
-            Streams::Terminal => &["-t"],
-            Streams::Captured { .. } => &[],
+            Streams::Terminal if std::io::stdin().is_terminal() => &["-t"],
+            Streams::Terminal | Streams::Captured { .. } => &[],
         };
         let reply = request.run(&self.command(terminal, &words)?)?;
         if reply.code == NO_CONNECTION {

@@ -60,14 +60,15 @@ impl Overview {
         for member in &mut members {
             add_reports(member, &mut reports, epoch.as_ref());
         }
-        Ok(Overview {
+        let overview = Overview {
             instances: context.instances,
             unreadable: stored::unreadable(configuration, &resource.id),
             epoch,
             members,
             unheard,
             config,
-        })
+        };
+        Ok(overview.without_outdated_refusals())
     }
 }
 

@@ -59,6 +59,20 @@ impl Overview {
         self.members.iter().find(|member| member.node == node)
     }
 
+    /// A monitor that runs during a move may publish why its node cannot be promoted. That is outdated once the node replicates from a
+    /// writable primary, although the next monitor has yet to withdraw it.
+    pub(super) fn without_outdated_refusals(mut self) -> Overview {
+        let writable = self.members.iter().filter(|member| member.is_writable());
+        let writable: Vec<String> = writable.map(|member| member.node.clone()).collect();
+        for member in &mut self.members {
+            let follows = member.replicates() && member.source.as_ref().is_some_and(|source| writable.contains(source));
+            if follows && member.cure() == Some(Cure::AcceptLoss) {
+                member.condition = None;
+            }
+        }
+        self
+    }
+
     /// Whether this node is a replica that does all that replicas of this resource do.
     pub(crate) fn takes_part(&self, node: &str) -> bool {
         let acknowledges =

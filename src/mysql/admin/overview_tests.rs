@@ -109,3 +109,16 @@ fn a_replica_that_nobody_waits_for_takes_part_only_where_that_is_wanted() {
     assert!(takes_part("async", false, "n2"));
     assert!(!takes_part("async", false, "n3"));
 }
+
+#[test]
+fn a_refused_promotion_is_outdated_once_the_node_follows_a_writable_primary() {
+    for (is_writable, is_kept) in [(true, false), (false, true)] {
+        let mut overview = healthy(&Resource::default(), &["n2"]);
+        overview.members[0].server.as_mut().unwrap().read_only = !is_writable;
+        overview.members[1].condition = Some(Reason::NoReport { nodes: Vec::new() }.condition());
+        assert_eq!(
+            overview.without_outdated_refusals().members[1].condition.is_some(),
+            is_kept
+        );
+    }
+}

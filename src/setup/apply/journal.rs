@@ -36,7 +36,9 @@ pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
 fn apply_reversibly(changes: &[Change]) -> Result<()> {
     let mut journal = read()?;
     for change in changes {
-        let undo = undo(change)?;
+        let mut undo = undo(change)?;
+        // A file that already has the wanted content needs no undo.
+        undo.retain(|undo| undo != change);
         if !undo.is_empty() {
             journal.splice(0..0, undo);
             write(&journal)?;

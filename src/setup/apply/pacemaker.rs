@@ -10,7 +10,7 @@ use crate::cluster::status::Status;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
 use crate::health::summary::summarize;
-use crate::mysql::admin::overview::Member;
+use crate::mysql::admin::overview::{FailedAction, Member};
 use crate::mysql::admin::provision;
 use crate::ocf::env::Env;
 use crate::setup::fence::FenceDevice;
@@ -138,22 +138,25 @@ fn crmsh(crm: Command, configuration: &[Object]) -> Result<()> {
 /// Waits until clients can write to this node through the virtual IP.
 pub(super) fn await_promotion() -> Result<()> {
     let mut context = context()?;
-    let (node, mut cause) = (context.own_name.clone(), String::new());
+    let (node, mut problems) = (context.own_name.clone(), String::new());
     let promoted = Deadline::after(PROMOTION_LIMIT).poll("the promotion", INTERVAL, || {
         context.refresh()?;
         let overview = context.overview()?;
+        let own = overview.member(&node);
+        if let Some(shortened) = context.start_failure(&node) {
+            let failure = own.and_then(|member| member.failure_of(FailedAction::Start));
+            problems = format!(": {}", failure.map_or(shortened, |failure| &failure.reason));
+            return Err(Error::State("the server did not start under Pacemaker".to_owned()));
+        }
         let summary = summarize(&context, &overview);
-        cause = summary
+        problems = summary
             .problems_of(&node)
             .map(|found| format!(": {}", found.problem))
             .collect();
-        if context.start_failure(&node).is_some() {
-            return Err(Error::State("the server did not start under Pacemaker".to_owned()));
-        }
-        let is_writable = overview.member(&node).is_some_and(Member::is_writable) && context.addresses_are_on(&node);
+        let is_writable = own.is_some_and(Member::is_writable) && context.addresses_are_on(&node);
         Ok((is_writable && context.primary().as_ref() == Some(&node)).then_some(()))
     });
-    promoted.map_err(|error| Error::State(format!("{error}{cause}")))
+    promoted.map_err(|error| Error::State(format!("{error}{problems}")))
 }
 
 pub(super) fn delete_resources() -> Result<()> {

@@ -131,7 +131,7 @@ pub(super) const ACTS: &[Act] = &[
             Cluster("crm_resource --resource db --delete-parameter replication_port"),
             Expect(Whole),
             Cluster("crm_resource --resource db --set-parameter hang_timout --parameter-value 2s"),
-            Expect(Shows(Replica, both("is hang_timeout meant?"), 1)),
+            Expect(Shows(Replica, both("did you mean hang_timeout?"), 1)),
             Cluster("crm_resource --resource db --delete-parameter hang_timout"),
             Expect(Whole),
         ],
