@@ -34,6 +34,10 @@ fn expect(nodes: &Nodes, command: &str, code: u8, phrases: &[&str]) {
 /// Makes n2 a working replica of n1 that has one more table, and starts the client.
 pub(super) fn start_replica_with_own_table(nodes: &Nodes, client: &str) {
     let source = if client == "mysql" {
+        // Both nodes come from one image, and MySQL does not replicate between equal server UUIDs.
+        nodes
+            .sh("n2", "rm /var/lib/mysql/auto.cnf && systemctl restart mysql")
+            .expect(0);
         MYSQL_SOURCE
     } else {
         MARIADB_SOURCE
