@@ -209,17 +209,19 @@ pub(super) fn describe(
         Outcome::Lossless => "",
         Outcome::MayLose => ", and the most recent transactions may be lost",
     };
-    let has_backlog = |node: &String| overview.member(node).is_some_and(|member| member.backlog.is_some());
+    let mut applying = prediction.successors.clone();
+    applying.retain(|node| overview.member(node).is_some_and(|member| member.backlog.is_some()));
     match primary {
         Some(primary) if service == Service::PrimaryLost => {
             format!("{successor} takes over as soon as {primary} is fenced{loss}.")
         }
         Some(_) if loss.is_empty() => format!("A failover now loses nothing: {successor} takes over."),
         Some(_) => format!("A failover now promotes {successor}{loss}."),
-        None if prediction.successors.iter().all(has_backlog) => {
-            format!("{successor} can be promoted once it has applied its backlog.")
-        }
-        None => format!("{successor} can be promoted: waiting for Pacemaker."),
+        None if applying.is_empty() => format!("{successor} can be promoted: waiting for Pacemaker."),
+        None => format!(
+            "{} can be promoted once it has applied its backlog.",
+            applying.join(" or ")
+        ),
     }
 }
 

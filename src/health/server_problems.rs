@@ -27,7 +27,7 @@ pub(super) fn all(
             condition = condition.filter(|it| it.kind != ConditionKind::TooFewReplicas);
         }
         if primary.is_none() {
-            found.extend(failed_promotion(member));
+            found.extend(failed_promotion(overview, member));
         }
         if let Some(condition) = condition {
             let next = next_command(context, overview, member, condition);
@@ -89,11 +89,11 @@ fn waiting_commits(overview: &Overview, primary: &str) -> Problem {
     Problem::on(primary, text, Some(next))
 }
 
-fn failed_promotion(member: &Member) -> Option<Problem> {
+fn failed_promotion(overview: &Overview, member: &Member) -> Option<Problem> {
     let failure = member.failure_of(FailedAction::Promote)?;
-    // A refusal that the monitor also finds is the node's condition already.
-    let is_known = |condition: &Condition| failure.reason.contains(&condition.reason);
-    if member.condition.as_ref().is_some_and(is_known) {
+    // If the cause is the condition of this or another node, it is reported there, with the command that fixes it.
+    let mut conditions = overview.members.iter().filter_map(|it| it.condition.as_ref());
+    if conditions.any(|condition| failure.reason.contains(&condition.reason)) {
         return None;
     }
     let text = format!(

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use nix::sys::signal::SigSet;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::apply::journal;
 use super::facts::node::{self, Query};
@@ -52,33 +51,35 @@ pub(crate) fn serve_task() -> Result<()> {
     SigSet::all()
         .thread_unblock()
         .map_err(|errno| Error::os("unblocking signals", errno))?;
-    let task =
-        serde_json::from_reader(std::io::stdin().lock()).map_err(|error| Error::os("reading the task", error))?;
-    output::say(&output::shown(&run(task).map_err(|error| error.to_string()))?);
+    let json = std::io::read_to_string(std::io::stdin()).map_err(|error| Error::os("reading the task", error))?;
+    let task = serde_json::from_str(&json).map_err(|error| Error::os("reading the task", error))?;
+    output::say(&run(task)?);
     Ok(())
 }
 
-fn run(task: Task) -> Result<Value> {
-    let exclusively = |work: &dyn Fn() -> Result<()>| {
-        let deadline = Deadline::after(Duration::from_secs(10));
-        let _lock = deadline.poll("another setup task to finish", Duration::from_millis(50), || {
-            try_lock(TASK_LOCK)
-        })?;
-        work().map(|()| Value::Null)
-    };
+fn run(task: Task) -> Result<String> {
     match task {
-        Task::IsCommandRunning => Ok(json!(try_lock(COMMAND_LOCK)?.is_none())),
-        Task::IsTaskRunning => Ok(json!(try_lock(TASK_LOCK)?.is_none())),
-        Task::Facts(query) => to_json(&node::gather(&query)?),
-        Task::ProbePorts(probe) => to_json(&probe.run()),
-        Task::HasCompleteData => Ok(json!(node::has_complete_data()?)),
-        Task::Apply(changes, phase) => exclusively(&|| journal::apply(&changes, phase)),
-        Task::Commit => exclusively(&journal::commit),
-        Task::Journal => to_json(&journal::read()?),
-        Task::RollBack => exclusively(&journal::roll_back),
+        Task::IsCommandRunning => answer(try_lock(COMMAND_LOCK).map(|lock| lock.is_none())),
+        Task::IsTaskRunning => answer(try_lock(TASK_LOCK).map(|lock| lock.is_none())),
+        Task::Facts(query) => answer(node::gather(&query)),
+        Task::ProbePorts(probe) => answer(Ok(probe.run())),
+        Task::HasCompleteData => answer(node::has_complete_data()),
+        Task::Apply(changes, phase) => answer(exclusively(|| journal::apply(&changes, phase))),
+        Task::Commit => answer(exclusively(journal::commit)),
+        Task::RollBack => answer(exclusively(journal::roll_back)),
+        Task::Journal => answer(journal::read()),
     }
 }
 
-fn to_json(answer: &impl Serialize) -> Result<Value> {
-    serde_json::to_value(answer).map_err(|error| Error::os("writing the answer", error))
+fn exclusively(work: impl FnOnce() -> Result<()>) -> Result<()> {
+    let deadline = Deadline::after(Duration::from_secs(10));
+    let _lock = deadline.poll("another setup task to finish", Duration::from_millis(50), || {
+        try_lock(TASK_LOCK)
+    })?;
+    work()
+}
+
+/// A failure is an answer too, so that the caller can tell it from a lost connection.
+fn answer(result: Result<impl Serialize>) -> Result<String> {
+    output::shown(&result.map_err(|error| error.to_string()))
 }

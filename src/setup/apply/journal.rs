@@ -8,6 +8,7 @@ use std::path::Path;
 use super::{host, pacemaker};
 use crate::error::{Error, Result};
 use crate::mysql::admin::{provision, tuning};
+use crate::output;
 use crate::setup::facts::node::corosync_conf;
 use crate::setup::plan::change::{Change, File};
 use crate::setup::plan::step::Phase;
@@ -110,11 +111,10 @@ pub(crate) fn read() -> Result<Vec<Change>> {
         return Ok(Vec::new());
     };
     let unreadable = |_| Error::State(format!("{JOURNAL} is unreadable: delete it, and rerun this command"));
-    serde_json::from_slice(&json).map_err(unreadable)
+    serde_json::from_str(&String::from_utf8_lossy(&json)).map_err(unreadable)
 }
 
 fn write(journal: &[Change]) -> Result<()> {
-    let json = serde_json::to_vec(journal).map_err(|error| Error::file("cannot write", JOURNAL, error.into()))?;
     files::private_directory(Path::new(JOURNAL).parent().unwrap_or(Path::new("/")))?;
-    files::replace(Path::new(JOURNAL), &json)
+    files::replace(Path::new(JOURNAL), output::shown(&journal)?.as_bytes())
 }
