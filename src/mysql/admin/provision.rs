@@ -110,7 +110,7 @@ pub(crate) fn look(resource: &Resource, own_name: &str) -> Result<Option<Install
         Family::MariaDb => Vec::new(),
         Family::MySql => tables::not_crash_safe(&config.datadir),
     };
-    let works = |link: &Link| [link.receiver, link.applier] == [Thread::Running; 2] && link.filter.is_none();
+    let works = |link: &Link| [link.receiver, link.applier] == [Thread::Running; 2];
     Ok(Some(Installed {
         product,
         is_whole: files::check_whole(&config.datadir).is_ok(),
