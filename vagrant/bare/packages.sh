@@ -1,23 +1,47 @@
 #!/usr/bin/env bash
-# Installs a database server and ssh. What the cluster needs is only downloaded: a node of the lab has no network to do so.
-# LAB_FLAVOUR: the Debian release, which decides what server that is.
+# Installs systemd, SSH and a database server. A lab node has no network, so a local apt repository provides the rest.
+# LAB_FLAVOUR: the Debian release, which decides whether the server is MariaDB or MySQL.
 set -Eeuo pipefail
 
+repository=/opt/baton-lab/repository
 # Most servers have Python, which takes longer to install than all that the cluster needs.
-installed=(openssh-client openssh-server iproute2 procps tini busybox python3 sudo)
-downloaded=(corosync pacemaker pacemaker-cli-utils crmsh nftables)
+installed=(systemd systemd-sysv dbus openssh-client openssh-server iproute2 procps python3 sudo logrotate needrestart tzdata
+    apt-utils openssl)
+offered=(corosync pacemaker pacemaker-cli-utils crmsh nftables)
 case ${LAB_FLAVOUR:?is not set} in
-    # Accounts of packages are made by systemd-sysusers. Asked for by nobody else, that would bring all of systemd along.
     sid)
-        command -v systemd-sysusers >/dev/null || installed+=(systemd-standalone-sysusers)
-        installed+=(mysql-server)
+        server=(mysql-server mysql-server-core)
         ;;
     *)
-        installed+=(mariadb-server keepalived openssl)
-        # The last two are for a cluster that `baton setup --adopt` takes over.
-        downloaded+=(mariadb-backup resource-agents bc)
+        server=(mariadb-server mariadb-server-core)
+        installed+=(keepalived)
+        # percona-toolkit conflicts with Debian's MySQL. The last two are for a cluster that `baton setup --adopt` takes over.
+        offered+=(mariadb-backup percona-toolkit mariadb-plugin-cracklib-password-check resource-agents bc)
         ;;
 esac
+
+make_repository() {
+    mkdir -p "$repository"
+    mv /var/cache/apt/archives/*.deb "$repository"
+    (cd "$repository" && apt-ftparchive packages . >Packages)
+    rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/*
+    echo "deb [trusted=yes] file:$repository ./" >/etc/apt/sources.list
+    apt-get update
+}
+
+# These units need devices, or would change the kernel that the host shares with its containers.
+adapt_systemd() {
+    systemctl mask systemd-udevd{.service,-control.socket,-kernel.socket} systemd-udev-trigger.service \
+        systemd-{sysctl,modules-load,binfmt,pstore}.service modprobe@.service {getty@,console-getty,getty-static}.service \
+        proc-sys-fs-binfmt_misc.{auto,}mount sys-kernel-{config,debug,tracing}.mount sys-fs-fuse-connections.mount \
+        dev-hugepages.mount {fstrim,apt-daily,apt-daily-upgrade,e2scrub_all,logrotate}.timer e2scrub_reap.service
+}
+
+# Each node creates its own at the first boot.
+forget_identity() {
+    : >/etc/machine-id
+    rm -f /var/lib/dbus/machine-id /var/lib/mysql/auto.cnf
+}
 
 # Each node logs in to the others without a question.
 allow_ssh() {
@@ -28,23 +52,17 @@ allow_ssh() {
     printf 'StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nLogLevel ERROR\n' >/etc/ssh/ssh_config.d/lab.conf
 }
 
-# Without one, MariaDB makes itself a long key at each start, which takes most of the time of a start.
-make_certificate() {
-    local certificate=/etc/mysql/lab.pem
-    install -o mysql -m 400 /dev/null "$certificate"
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -subj /CN=lab \
-        -keyout - 2>/dev/null >"$certificate"
-    printf '[mariadbd]\nssl_cert = %s\nssl_key = %s\n' "$certificate" "$certificate" >/etc/mysql/mariadb.conf.d/60-lab.cnf
-}
-
 # Nothing can be started while an image is built.
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
 chmod 755 /usr/sbin/policy-rc.d
-export DEBIAN_FRONTEND=noninteractive
+export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 apt-get update
 apt-get install --yes --no-install-recommends "${installed[@]}"
 apt-get clean
-apt-get install --yes --no-install-recommends --download-only "${downloaded[@]}"
+apt-get install --yes --no-install-recommends --download-only "${server[@]}" "${offered[@]}"
+make_repository
+apt-get install --yes --no-install-recommends "${server[@]}"
 rm /usr/sbin/policy-rc.d
+adapt_systemd
+forget_identity
 allow_ssh
-[[ $LAB_FLAVOUR == sid ]] || make_certificate
