@@ -20,6 +20,8 @@ mod members;
 mod support;
 #[path = "bare/typed.rs"]
 mod typed;
+#[path = "bare/used.rs"]
+mod used;
 
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -31,21 +33,21 @@ const LAB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/vagrant/lab");
 const NAME: &str = "baton-setup";
 const SUBNET: &str = "10.97.0.0/24";
 const ADDRESS: &str = "10.97.0.100";
+const SECOND_LINK: &str = "fd00:10:97::/64";
 
+const SHOP: &str =
+    "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); CREATE TABLE shop.log (id INT);
+    CREATE USER app@'%' IDENTIFIED BY 'app'; GRANT ALL ON shop.* TO app@'%'";
 /// Writes numbered rows, one after the other, to the host that a file names, and notes each that was confirmed.
 const CLIENT: &str = r#"
-    if type mariadb >/dev/null 2>&1; then client=mariadb; else client=mysql; fi
-    $client --execute "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); CREATE TABLE shop.log (id INT);
-        CREATE USER app@'%' IDENTIFIED BY 'app'; GRANT ALL ON shop.* TO app@'%'"
-    echo 127.0.0.1 >/tmp/host
-    echo 0 >/tmp/confirmed
-    number=1
+    client=$(command -v mariadb || command -v mysql)
+    number=$(($(cat /var/tmp/confirmed || echo 0) + 1))
     while [ ! -e /tmp/stop ]; do
         if $client --connect-timeout=1 --user=app --password=app --host="$(cat /tmp/host)" shop \
             --execute "INSERT INTO orders VALUES ($number) ON DUPLICATE KEY UPDATE id = id;
                 INSERT INTO log VALUES ($number)" 2>/dev/null
         then
-            echo "$number" >/tmp/confirmed
+            echo "$number" >/var/tmp/next && mv /var/tmp/next /var/tmp/confirmed
             echo "$(date +%s%N)" >>/tmp/times
             number=$((number + 1))
         fi
@@ -63,7 +65,11 @@ static TURN: Mutex<()> = Mutex::new(());
 /// The first time, the image of the nodes is made, which takes minutes.
 fn lab(arguments: &[&str]) {
     let mut command = Command::new(LAB);
-    command.args(arguments).env("LAB_NAME", NAME).env("LAB_SUBNET", SUBNET);
+    command
+        .args(arguments)
+        .env("LAB_NAME", NAME)
+        .env("LAB_SUBNET", SUBNET)
+        .env("LAB_TIMEOUT", "180");
     finish(&mut command);
 }
 
@@ -128,7 +134,31 @@ impl Nodes {
         }
     }
 
+    /// Runs statements as root; the rows, without a header.
+    fn sql(&self, node: &str, statements: &str) -> String {
+        let client = "$(command -v mariadb || command -v mysql) --skip-column-names";
+        self.sh(node, &format!("{client} <<'END'\n{statements}\nEND"))
+            .expect(0)
+            .stdout
+    }
+
+    fn reboot(&self, nodes: &[&str]) {
+        nodes.iter().for_each(|node| lab(&["shutdown", node]));
+        nodes.iter().for_each(|node| lab(&["poweron", node]));
+    }
+
     fn start_client(&self) {
+        self.sql("n1", SHOP);
+        self.resume_client("127.0.0.1");
+    }
+
+    fn stop_client(&self) {
+        self.sh("n1", "touch /tmp/stop; while [ ! -e /tmp/stopped ]; do sleep 0.1; done")
+            .expect(0);
+    }
+
+    fn resume_client(&self, host: &str) {
+        self.sh("n1", &format!("echo {host} >/tmp/host")).expect(0);
         let mut command = Command::new("docker");
         command.args(["exec", "--detach", &format!("{NAME}-n1"), "sh", "-c", CLIENT]);
         run(command).expect(0);
@@ -136,7 +166,7 @@ impl Nodes {
     }
 
     fn confirmed(&self) -> u64 {
-        let answer = self.sh("n1", "cat /tmp/confirmed 2>/dev/null || echo 0");
+        let answer = self.sh("n1", "cat /var/tmp/confirmed 2>/dev/null || echo 0");
         answer.stdout.trim().parse().unwrap_or_default()
     }
 
@@ -181,7 +211,7 @@ fn become_a_cluster(count: usize, flavour: &str) {
     data::start_replica_with_own_table(&nodes, client);
     let setup = setup(count).replace(" --without-drill", "");
     data::check_dry_run(&nodes, &setup, client);
-    failures::check_rollback(&nodes, &setup, client);
+    failures::check_rollback(&nodes, &setup, client, &["n1", "n2"]);
     let began = Instant::now();
     let told = nodes.type_there(&setup);
     let (confirmation, _) = told.split_once("[1/").unwrap();
@@ -213,9 +243,7 @@ fn a_failover_loses_nothing(nodes: &Nodes, client: &str) {
         "after the crash of the primary, writes went on within {:?}",
         nodes.wait_for_writes()
     );
-    nodes
-        .sh("n1", "touch /tmp/stop; while [ ! -e /tmp/stopped ]; do sleep 0.1; done")
-        .expect(0);
+    nodes.stop_client();
     let ask = format!("{client} --user=app --password=app --host={ADDRESS} --skip-column-names shop --execute");
     let rows = nodes
         .sh("n1", &format!("{ask} 'SELECT COUNT(*) FROM orders' 2>/dev/null"))
@@ -226,18 +254,13 @@ fn a_failover_loses_nothing(nodes: &Nodes, client: &str) {
 }
 
 #[test]
-fn two_servers_with_a_database_in_use_become_a_cluster() {
-    become_a_cluster(2, "trixie");
-}
-
-#[test]
-#[ignore = "one number of nodes is enough for every day"]
+#[ignore = "three minutes"]
 fn three_servers_with_a_database_in_use_become_a_cluster() {
     become_a_cluster(3, "trixie");
 }
 
 #[test]
-#[ignore = "the image of MySQL's nodes takes long to make"]
+#[ignore = "three minutes"]
 fn two_mysql_servers_become_a_cluster() {
     become_a_cluster(2, "sid");
 }

@@ -10,6 +10,7 @@ mod reference;
 mod report;
 mod status;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
@@ -130,6 +131,19 @@ enum Command {
         #[command(flatten)]
         consent: Consent,
     },
+    /// Copy changed option files from this node to the others, validate them, and restart the servers one at a time
+    ApplyConfig {
+        /// An option file, a drop-in of the database's unit, or a file that they refer to
+        #[arg(required = true, value_name = "FILE", value_parser = |path: &str| std::path::absolute(path))]
+        files: Vec<PathBuf>,
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// Renew the servers' TLS certificates from the cluster's CA, without a restart
+    RenewCertificates {
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Write the recommended replication settings for this node's server; your own settings are kept
     Tune,
     /// Replace a node's data with a copy from another node, which stays online
@@ -227,6 +241,8 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Standby { node, consent } => standby::pause(&mut context()?, node, consent.yes),
         Command::Unstandby { node, .. } => standby::resume(&mut context()?, node),
         Command::Restart { node, consent } => standby::restart(&mut context()?, node.as_deref(), consent.yes),
+        Command::ApplyConfig { files, consent } => setup::apply_config(&mut context()?, files, consent.yes),
+        Command::RenewCertificates { consent } => setup::renew_certificates(&mut context()?, consent.yes),
         Command::Tune => tune::run(&context()?),
         Command::Repair { node, consent } => repair::run(&context()?, node, consent.yes),
         Command::Rebuild(options) => rebuild::run(&mut context()?, options),

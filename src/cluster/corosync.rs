@@ -1,4 +1,4 @@
-//! Reads and edits corosync.conf. An edit changes the node list and `two_node`, and preserves every other line.
+//! Reads and edits corosync.conf. An edit changes the node list and what depends on its length, and preserves every other line.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -8,24 +8,35 @@ use crate::error::{Error, Result};
 
 pub(crate) const FILE: &str = "/etc/corosync/corosync.conf";
 pub(crate) const KEY_FILE: &str = "/etc/corosync/authkey";
+pub(crate) const BOOT_DELAY_FILE: &str = "/etc/systemd/system/corosync.service.d/baton-boot-delay.conf";
 /// The name of a cluster that `baton setup` created.
 pub(crate) const OWN_CLUSTER: &str = "baton";
 /// The name of the single-node cluster in Debian's package.
 const PACKAGE_DEFAULT: &str = "debian";
-/// With a token of 1 s, a node is declared lost after 2.2 s.
+/// A node is declared lost after the token timeout plus `consensus`, which is 1.2 times the token by default: after 2.2 s.
+pub(crate) const FAST_TOTEM: &str = "    token: 1000\n    token_coefficient: 0\n";
+/// With the default pings, a link that went down during a stall would need half the token timeout to come back.
+pub(crate) const PRODUCTION_TOTEM: &str = "    token: 8000\n    token_coefficient: 0\n    interface {\n        \
+    linknumber: 0\n        knet_ping_interval: 250\n        knet_ping_timeout: 2000\n    }\n";
+const DEFAULT_TOKEN: u64 = 3000;
+const PRODUCTION_TOKEN: &str = "8000";
+/// A lone survivor has no one to agree with, so only a cluster of two nodes may have a consensus below the token.
+const TWO_NODE_CONSENSUS: &str = "2000";
 const TEMPLATE: &str = "# Written by `baton setup`, which maintains the node list.\n\
     totem {\n    version: 2\n    cluster_name: baton\n    transport: knet\n    crypto_cipher: aes256\n    \
-    crypto_hash: sha256\n    token: 1000\n    token_coefficient: 0\n}\n\
+    crypto_hash: sha256\nTOTEM}\n\
     quorum {\n    provider: corosync_votequorum\n}\n\
     logging {\n    to_syslog: no\n    to_logfile: yes\n    logfile: /var/log/corosync/corosync.log\n    timestamp: hires\n}\n\
     nodelist {\n}\n";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Member {
-    /// Never changes while the node is a member: Pacemaker identifies the node by it, and it is the `server_id`.
+    /// Never changes while the node is a member: Pacemaker identifies the node by it.
     pub(crate) id: usize,
     pub(crate) name: String,
     pub(crate) address: IpAddr,
+    /// Its address on the second link.
+    pub(crate) second_address: Option<IpAddr>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +65,20 @@ impl CorosyncConf {
         (is_real && name != OWN_CLUSTER).then_some(name)
     }
 
+    /// A unit drop-in that keeps a node from rejoining before the others have noticed that it was gone. A node that boots more
+    /// quickly would receive the report of its own fencing, and Pacemaker would shut down there for good.
+    pub(crate) fn boot_delay(&self) -> String {
+        let millis = |key: &str| self.value(0..self.lines.len(), key)?.parse::<u64>().ok();
+        let token = millis("token").unwrap_or(DEFAULT_TOKEN);
+        let seconds = (token + millis("consensus").unwrap_or(token * 6 / 5)) / 1000 + 2;
+        format!(
+            "# Written by `baton setup`: after a fast reboot, wait until the other nodes have noticed it.\n[Service]\n\
+             TimeoutStartSec={}\n\
+             ExecStartPre=-/bin/sh -c 'while [ $$(ps -o etimes= -p 1) -lt {seconds} ]; do sleep 1; done'\n",
+            seconds + 90
+        )
+    }
+
     /// The node IDs by name; empty unless `baton setup` created this cluster.
     pub(crate) fn node_ids(&self) -> BTreeMap<String, usize> {
         let mut ids = BTreeMap::new();
@@ -68,11 +93,11 @@ impl CorosyncConf {
         ids
     }
 
-    /// The configuration of baton's cluster with exactly these members.
-    pub(crate) fn with_members(&self, members: &[Member]) -> Result<CorosyncConf> {
+    /// The configuration of baton's cluster with exactly these members. `totem` applies only to a new one.
+    pub(crate) fn with_members(&self, members: &[Member], totem: &str) -> Result<CorosyncConf> {
         let mut conf = self.clone();
         if !self.is_own() {
-            conf = CorosyncConf::parse(TEMPLATE);
+            conf = CorosyncConf::parse(&TEMPLATE.replace("TOTEM", totem));
         }
         for name in self.node_ids().keys() {
             let member = members.iter().find(|member| member.name == *name);
@@ -84,6 +109,9 @@ impl CorosyncConf {
             if conf.node(&member.name).is_none() {
                 conf.add_node(member)?;
             }
+            if let (Some(node), Some(address)) = (conf.node(&member.name), member.second_address) {
+                conf.set(node, "ring1_addr", Some(address));
+            }
         }
         Ok(conf)
     }
@@ -93,14 +121,15 @@ impl CorosyncConf {
         address.is_some_and(|text| text.parse::<IpAddr>().is_ok_and(|ip| ip != member.address))
     }
 
-    fn add_node(&mut self, Member { id, name, address }: &Member) -> Result<()> {
-        let has_second_link = self.value(0..self.lines.len(), "ring1_addr").is_some();
-        let (Some(list), false) = (self.sections("nodelist").pop(), has_second_link) else {
+    fn add_node(&mut self, member: &Member) -> Result<()> {
+        let Member { id, name, address, .. } = member;
+        let list = self.sections("nodelist").pop();
+        let list = list.ok_or_else(|| Error::State(format!("cannot add {name} to {FILE}, which has no nodelist")))?;
+        if member.second_address.is_none() && self.value(list.clone(), "ring1_addr").is_some() {
             return Err(Error::State(format!(
-                "cannot add {name} to {FILE}, which has a second link (ring1_addr) or no nodelist: add the node there by \
-                 hand, then rerun this command"
+                "cannot add {name} to {FILE}, which has a second link (ring1_addr): add --second-link NETWORK/PREFIX"
             )));
-        };
+        }
         let node =
             format!("    node {{\n        nodeid: {id}\n        name: {name}\n        ring0_addr: {address}\n    }}");
         let end = list.end - 1;
@@ -124,13 +153,24 @@ impl CorosyncConf {
 
     /// With `two_node`, one of two nodes keeps quorum once it has seen the other.
     fn update_two_node(&mut self) {
+        let is_pair = self.sections("node").len() == 2;
         if let Some(quorum) = self.sections("quorum").pop() {
-            self.set(quorum, "two_node", (self.sections("node").len() == 2).then_some(1));
+            self.set(quorum, "two_node", is_pair.then_some(1));
+        }
+        // An administrator's own values stay.
+        if let Some(totem) = self.sections("totem").pop()
+            && matches!(
+                ["token", "consensus"].map(|key| self.value(totem.clone(), key)),
+                [Some(PRODUCTION_TOKEN), None | Some(TWO_NODE_CONSENSUS)]
+            )
+        {
+            self.set(totem, "consensus", is_pair.then_some(TWO_NODE_CONSENSUS));
         }
     }
 
-    fn set(&mut self, section: Range<usize>, key: &str, value: Option<usize>) {
-        let line = value.map(|value| format!("    {key}: {value}"));
+    fn set(&mut self, section: Range<usize>, key: &str, value: Option<impl std::fmt::Display>) {
+        let indent = self.lines[section.start].chars().take_while(|c| *c == ' ').count() + 4;
+        let line = value.map(|value| format!("{:indent$}{key}: {value}", ""));
         let old = section.clone().find(|at| self.value(*at..at + 1, key).is_some());
         let end = section.end - 1;
         self.lines.splice(old.map_or(end..end, |at| at..at + 1), line);
@@ -177,12 +217,15 @@ mod tests {
             id: id.into(),
             name: format!("n{id}"),
             address: [192, 0, 2, id].into(),
+            second_address: None,
         };
         (1..=count).map(member).collect()
     }
 
     fn with_members(text: &str, count: u8) -> Result<String> {
-        Ok(CorosyncConf::parse(text).with_members(&members(count))?.text())
+        Ok(CorosyncConf::parse(text)
+            .with_members(&members(count), FAST_TOTEM)?
+            .text())
     }
 
     #[test]
@@ -208,6 +251,30 @@ mod tests {
         let linked = linked.replace("name: n", "ring1_addr: 192.0.2.200\n name: n");
         assert_eq!(with_members(&linked, 2).unwrap().matches("ring1_addr").count(), 2);
         assert!(with_members(&linked, 4).unwrap_err().to_string().contains("ring1_addr"));
+    }
+
+    #[test]
+    fn only_two_nodes_get_a_short_consensus() {
+        let two = CorosyncConf::parse("")
+            .with_members(&members(2), PRODUCTION_TOTEM)
+            .unwrap()
+            .text();
+        let three = with_members(&two, 3).unwrap();
+        assert!(
+            two.contains("consensus: 2000") && !three.contains("consensus"),
+            "{three}"
+        );
+        let delays = [&two, &three].map(|text| CorosyncConf::parse(text).boot_delay());
+        assert!(
+            delays[0].contains("-lt 12 ") && delays[1].contains("-lt 19 "),
+            "{delays:?}"
+        );
+        assert!(three.contains("token: 8000") && !with_members("", 2).unwrap().contains("consensus"));
+        assert!(
+            with_members(&two.replace("consensus: 2000", "consensus: 9000"), 3)
+                .unwrap()
+                .contains("9000")
+        );
     }
 
     #[test]

@@ -30,13 +30,22 @@ pub(crate) fn query() -> Packages {
         .args(["apt", "baton", packages::FIREWALL, packages::SBD])
         .args(packages::CLUSTER)
         .args(packages::SERVERS);
-    let policy = Command::new("apt-cache").args(["policy"]).args(packages::SERVERS);
+    let policy = Command::new("apt-cache")
+        .args(["policy", packages::PACEMAKER])
+        .args(packages::SERVERS);
     // dpkg-query fails if one package is unknown, but still lists the others.
     let [installed, policy] = [installed, policy].map(|command| {
         let output = command.run(Deadline::after(QUERY_LIMIT));
         output.map_or(String::new(), |output| output.stdout)
     });
     Packages::read(&installed, &policy)
+}
+
+/// The package that this file belongs to.
+pub(crate) fn package_of(path: &Path) -> Option<String> {
+    let search = Command::new("dpkg-query").args(["--search", &path.display().to_string()]);
+    let found = search.output(Deadline::after(QUERY_LIMIT)).ok()?;
+    Some(found.split_once(':')?.0.to_owned())
 }
 
 /// Installs packages without starting, restarting or upgrading anything.

@@ -13,7 +13,6 @@ use crate::error::Result;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
-pub(crate) const DATABASE_PORT: u16 = 3306;
 pub(crate) const RULES: &str = "/etc/baton/port.nft";
 pub(crate) const UNIT: &str = "baton-port.service";
 /// The distribution's nftables.service deletes all tables when it loads its own.
@@ -34,6 +33,7 @@ pub(crate) enum Clients {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Firewall {
+    pub(crate) port: u16,
     pub(crate) nodes: BTreeSet<IpAddr>,
     pub(crate) clients: Vec<Clients>,
 }
@@ -57,7 +57,8 @@ impl Firewall {
              table inet baton\ndelete table inet baton\ntable inet baton {{\n    \
              chain database {{\n        iif lo accept\n{accepted}        reject with tcp reset\n    }}\n    \
              chain input {{\n        type filter hook input priority filter\n        \
-             tcp dport {DATABASE_PORT} jump database\n    }}\n}}\n"
+             tcp dport {} jump database\n    }}\n}}\n",
+            self.port
         )
     }
 }

@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::mysql::admin::provision::{Family, Product};
 
-pub(crate) const CLUSTER: [&str; 4] = ["corosync", "pacemaker", "pacemaker-cli-utils", "crmsh"];
+pub(crate) const CLUSTER: [&str; 4] = ["corosync", PACEMAKER, "pacemaker-cli-utils", "crmsh"];
+pub(crate) const PACEMAKER: &str = "pacemaker";
+pub(crate) const OLDEST_PACEMAKER: [u32; 3] = [2, 1, 2];
 pub(crate) const FIREWALL: &str = "nftables";
 pub(crate) const SBD: &str = "sbd";
 const MARIADB: &str = "mariadb-server";
@@ -51,6 +53,18 @@ impl Packages {
 
     pub(crate) fn has(&self, name: &str) -> bool {
         self.installed.contains_key(name)
+    }
+
+    /// The version of Pacemaker that is or would be installed, if baton does not support it.
+    pub(crate) fn old_pacemaker(&self) -> Option<&str> {
+        let version = self
+            .installed
+            .get(PACEMAKER)
+            .or_else(|| self.offered.get(PACEMAKER)?.first())?;
+        let numbers = version
+            .split(|c: char| !c.is_ascii_digit())
+            .map_while(|number| number.parse::<u32>().ok());
+        numbers.take(3).lt(OLDEST_PACEMAKER).then_some(version)
     }
 
     /// The server that apt would install.

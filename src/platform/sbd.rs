@@ -9,12 +9,7 @@ use crate::sys::process;
 pub(crate) const UNIT: &str = "sbd.service";
 /// Two nodes that lose contact would both keep quorum.
 pub(crate) const MIN_NODES: usize = 3;
-/// Twice `SBD_WATCHDOG_TIMEOUT`.
-pub(crate) const FENCING_TIMEOUT: &str = "10s";
 pub(crate) const SETTINGS_FILE: &str = "/etc/default/sbd";
-/// `SBD_DELAY_START`: a node that boots quickly must not rejoin before the others consider it fenced.
-pub(crate) const SETTINGS: &str = "# Written by `baton setup`.\nSBD_WATCHDOG_DEV=/dev/watchdog\nSBD_WATCHDOG_TIMEOUT=5\n\
-    SBD_PACEMAKER=yes\nSBD_SYNC_RESOURCE_STARTUP=yes\nSBD_DELAY_START=yes\nSBD_OPTS=\n";
 /// A drop-in that reloads a manually loaded softdog after a reboot.
 pub(crate) const LOAD_SOFTDOG: &str =
     "# Written by `baton setup`.\n[Service]\nExecStartPre=-/bin/sh -c 'test -e /dev/watchdog || modprobe softdog'\n";
@@ -34,4 +29,12 @@ pub(crate) fn watchdog() -> Watchdog {
         (None, true) => Watchdog::Idle,
         (None, false) => Watchdog::Missing,
     }
+}
+
+/// `SBD_DELAY_START`: a node that boots quickly must not rejoin before the others consider it fenced.
+pub(crate) fn settings(watchdog_seconds: u32) -> String {
+    format!(
+        "# Written by `baton setup`.\nSBD_WATCHDOG_DEV=/dev/watchdog\nSBD_WATCHDOG_TIMEOUT={watchdog_seconds}\n\
+         SBD_PACEMAKER=yes\nSBD_SYNC_RESOURCE_STARTUP=yes\nSBD_DELAY_START=yes\nSBD_OPTS=\n"
+    )
 }

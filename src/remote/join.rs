@@ -4,6 +4,7 @@
 //! can see arguments. Each message is one line of JSON.
 
 use std::io::{BufRead, BufReader, ErrorKind, IsTerminal, Read, Write};
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -69,6 +70,15 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Whether two names are equal, or one is the other's short form, in any letter case.
+pub(crate) fn is_same_host(one: &str, other: &str) -> bool {
+    let is_short_for = |short: &str, long: &str| {
+        let label = long.split('.').next().unwrap_or_default();
+        long.parse::<IpAddr>().is_err() && short.eq_ignore_ascii_case(label)
+    };
+    one.eq_ignore_ascii_case(other) || is_short_for(one, other) || is_short_for(other, one)
+}
+
 pub(super) fn connection(node: &str) -> Option<Connection> {
     lock(&JOINED).iter().find(|joined| joined.node == node).cloned()
 }
@@ -104,15 +114,15 @@ pub(crate) fn invite(nodes: &[String]) -> Result<()> {
         let given = Sha256::digest(&greeting.secret);
         let refusal = match awaited.iter().find(|(_, secret)| *secret == given) {
             None => "this token is mistyped, or has already been used".to_owned(),
-            Some((node, _)) if **node != greeting.name => {
+            Some((node, _)) if node.parse::<IpAddr>().is_err() && !is_same_host(node, &greeting.name) => {
                 format!("this token is for {node}, but this host is {}", greeting.name)
             }
             Some(_) if greeting.program != program => {
                 format!("{own_name} runs a different baton binary: install the same version on both nodes")
             }
-            Some(_) => {
+            Some((node, _)) => {
                 eprintln!("{} has joined.", greeting.name);
-                let (node, stream) = (greeting.name, Arc::new(Mutex::new(stream)));
+                let (node, stream) = ((*node).clone(), Arc::new(Mutex::new(stream)));
                 lock(&JOINED).push(Connection { node, stream });
                 awaited.retain(|(_, secret)| *secret != given);
                 continue;

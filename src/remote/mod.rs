@@ -14,6 +14,7 @@ use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::sys::parallel::at_once;
+pub(crate) use join::is_same_host;
 use request::{Reply, Request, Streams};
 pub(crate) use ssh::hint;
 

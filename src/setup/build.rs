@@ -1,29 +1,34 @@
 //! `baton setup` and `baton add`.
 
 use std::io::IsTerminal;
-use std::path::Path;
 use std::time::Duration;
 
 use super::apply::executor::Executor;
 use super::facts::node::{self, NodeFacts, Query};
 use super::fence::FenceDevice;
-use super::options::{AddOptions, CommonOptions, SetupOptions};
+use super::names::{Names, is_this_host};
+use super::options::{AddOptions, CommonOptions, SetupOptions, require_devices};
+use super::plan::files::SharedFiles;
 use super::plan::layout::Layout;
+use super::plan::settings::Tls;
 use super::plan::step::Plan;
-use super::plan::steps::{SharedFiles, names};
-use super::plan::warnings::warnings;
+use super::plan::steps::names;
+use super::plan::warnings::{repointing, warnings};
 use super::plan::{access, source};
 use super::prompts;
-use super::session::Session;
-use super::spec::{ClusterSpec, Mode, PASSWORD_FILE};
+use super::secrets::{self, Authority};
+use super::session::{self, Session};
+use super::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, ClusterSpec, Mode, PASSWORD_FILE};
+use super::task::Task;
 use crate::cluster::corosync;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::problems::Problem;
 use crate::health::{self, Health, summary};
+use crate::mysql::admin::provision::AdminLogin;
 use crate::output::{self, Colour};
 use crate::sys::deadline::Deadline;
-use crate::sys::{clock, files, random};
+use crate::sys::{clock, random};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DrillOption {
@@ -37,8 +42,13 @@ pub(crate) fn setup(options: &SetupOptions) -> Result<Health> {
     } else {
         DrillOption::Offer
     };
-    build(&options.common, drill, || {
-        let mut spec = options.spec(existing_cluster().as_ref())?;
+    let login = options
+        .defaults_file
+        .as_deref()
+        .map(AdminLogin::from_file)
+        .transpose()?;
+    build(&options.common, drill, login, |names| {
+        let mut spec = options.spec(existing_cluster().as_ref(), names)?;
         if lacks_fencing(&spec) && (options.without_fencing || options.common.dry_run) {
             spec.devices.push(FenceDevice::manual(&spec.nodes));
         }
@@ -47,8 +57,8 @@ pub(crate) fn setup(options: &SetupOptions) -> Result<Health> {
 }
 
 pub(crate) fn add(resource: Option<&str>, options: &AddOptions) -> Result<Health> {
-    build(&options.common, DrillOption::Skip, || {
-        options.spec(&ClusterContext::find(resource, PATIENT)?)
+    build(&options.common, DrillOption::Skip, None, |names| {
+        options.spec(&ClusterContext::find(resource, PATIENT)?, names)
     })
 }
 
@@ -66,26 +76,32 @@ fn lacks_fencing(spec: &ClusterSpec) -> bool {
     !spec.has_fencing && !spec.uses_sbd() && spec.devices.is_empty()
 }
 
-fn build(options: &CommonOptions, drill: DrillOption, specify: impl Fn() -> Result<ClusterSpec>) -> Result<Health> {
-    let (nodes, local) = (specify()?.nodes, clock::host_name());
-    if !nodes.contains(&local) {
+fn build(
+    options: &CommonOptions,
+    drill: DrillOption,
+    mut login: Option<AdminLogin>,
+    specify: impl Fn(&Names) -> Result<ClusterSpec>,
+) -> Result<Health> {
+    let (typed, local) = (specify(&Names::default())?.nodes, clock::host_name());
+    if !typed.iter().any(|node| is_this_host(node, &local)) {
         return Err(Error::State(format!(
-            "this host, {local}, is not among {}: run the command on one of the nodes, and name each as `hostname` prints it",
-            nodes.join(", ")
+            "this host, {local}, is not among {}: run the command on one of the nodes",
+            typed.join(", ")
         )));
     }
     output::say("Checking all nodes. Nothing is changed yet.");
-    let session = match Session::open(&nodes, &local) {
+    let session = match Session::open(&typed, &local) {
         Ok(session) => session,
         Err(problems) => return Ok(refuse(&problems)),
     };
     // Until the lock was taken, another command may have changed the cluster.
-    let mut spec = specify()?;
-    if spec.nodes != nodes {
+    let mut spec = specify(&session.names)?;
+    if spec.nodes.len() != session.nodes.len() || spec.nodes.iter().any(|node| session.node(node).is_err()) {
         return Err(Error::State(
             "the cluster's members have changed meanwhile: rerun the command".to_owned(),
         ));
     }
+    require_devices(&spec)?;
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();
     let has_new_vip = matches!(
         spec.mode,
@@ -93,22 +109,30 @@ fn build(options: &CommonOptions, drill: DrillOption, specify: impl Fn() -> Resu
     );
     let vip_in_use = has_new_vip && node::is_in_use(spec.vip.addr());
     loop {
-        let facts = gather_facts(&session, &spec)?;
-        if is_interactive && let Some(conflict) = source::conflict(&spec, &facts) {
-            spec.data_from = prompts::initial_primary(&conflict, &spec)?;
+        let facts = gather_facts(&session, &spec, login.as_ref())?;
+        if is_interactive && ask_for_source(&mut spec, &facts, &mut login)? {
+            continue;
         }
         let layout = match Layout::new(&spec, &facts, vip_in_use) {
             Ok(layout) => layout,
             Err(problems) => return Ok(refuse(&problems)),
         };
+        let mut problems = session.failing_fence_devices(&spec);
         if !facts.iter().all(|node| node.in_cluster) {
-            let blocked = session.blocked_ports(&spec, &layout.members)?;
-            if !blocked.is_empty() {
-                return Ok(refuse(&blocked));
-            }
+            problems.extend(session.blocked_ports(&spec, &layout.members, layout.server.port)?);
+        }
+        if !problems.is_empty() {
+            return Ok(refuse(&problems));
         }
         if !lacks_fencing(&spec) {
-            return confirm_and_apply(&session, &layout, &plan(&layout, &local, options, drill)?, options);
+            let plan = plan(
+                &layout,
+                &local,
+                &shared_files(&session, &layout, login)?,
+                options,
+                drill,
+            );
+            return confirm_and_apply(&session, &layout, &plan, options);
         }
         prompts::explain_fencing(&spec);
         if !is_interactive {
@@ -124,12 +148,36 @@ fn build(options: &CommonOptions, drill: DrillOption, specify: impl Fn() -> Resu
     }
 }
 
-fn gather_facts(session: &Session, spec: &ClusterSpec) -> Result<Vec<NodeFacts>> {
-    session.facts(&Query {
-        nodes: spec.nodes.clone(),
-        vip: spec.vip.addr(),
+/// Asks which node is the primary, or how to log in there. Returns whether there is a new answer.
+fn ask_for_source(spec: &mut ClusterSpec, facts: &[NodeFacts], login: &mut Option<AdminLogin>) -> Result<bool> {
+    if let Some(conflict) = source::conflict(spec, facts) {
+        spec.data_from = prompts::initial_primary(&conflict, spec)?;
+        return Ok(spec.data_from.is_some());
+    }
+    if let Ok((node, server)) = source::choose(spec, facts)
+        && let (Some(refusal), false) = (&server.refusal, node.in_cluster)
+    {
+        *login = prompts::login(&node.node, refusal)?;
+        return Ok(login.is_some());
+    }
+    Ok(false)
+}
+
+fn gather_facts(session: &Session, spec: &ClusterSpec, login: Option<&AdminLogin>) -> Result<Vec<NodeFacts>> {
+    let mut facts = session.facts(&Query {
+        second_link: spec.second_link,
         fence_agents: spec.devices.iter().map(|device| device.agent.clone()).collect(),
-    })
+        login: login.cloned(),
+        ..Query::new(&spec.nodes, spec.vip.addr())
+    })?;
+    let database_nodes = &mut facts[..spec.database_nodes().len()];
+    if let Ok((_, server)) = source::choose(spec, database_nodes) {
+        let measure = Task::Room(server.datadir.clone().into());
+        for node in database_nodes {
+            node.room = session::query(session.node(&node.node)?, &measure)?;
+        }
+    }
+    Ok(facts)
 }
 
 fn refuse(problems: &[Problem]) -> Health {
@@ -139,17 +187,48 @@ fn refuse(problems: &[Problem]) -> Health {
     Health::Degraded
 }
 
-fn plan(layout: &Layout<'_>, local: &str, options: &CommonOptions, drill: DrillOption) -> Result<Plan> {
-    // Corosync needs a key of 1024 bits, and MySQL accepts a replication password of 32 characters.
-    let mut files = SharedFiles {
-        corosync: None,
-        password: secret::<16>(PASSWORD_FILE)?,
-    };
-    if !layout.spec.mode.is_adoption() {
-        let conf = node::corosync_conf()?.with_members(&layout.members)?;
-        files.corosync = Some((conf.text(), secret::<128>(corosync::KEY_FILE)?));
+fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin>) -> Result<SharedFiles> {
+    let (spec, mut files) = (
+        layout.spec,
+        SharedFiles {
+            login,
+            ..SharedFiles::default()
+        },
+    );
+    let parameters = layout.parameters();
+    for path in [PASSWORD_FILE, ADMIN_PASSWORD_FILE] {
+        if path == PASSWORD_FILE || parameters.values().any(|value| value == path) {
+            files
+                .secrets
+                .push((path, secrets::existing_or(path, secrets::password)?));
+        }
     }
-    let mut plan = layout.plan(local, &files);
+    if !spec.mode.is_adoption() {
+        let conf = node::corosync_conf()?.with_members(&layout.members, spec.timing.timeouts().totem)?;
+        // Corosync needs a key of 1024 bits.
+        files.corosync = Some((conf, secrets::existing_or(corosync::KEY_FILE, random::hex::<128>)?));
+    }
+    if layout.tls == Tls::ClusterCa {
+        let authority = match spec.mode.primary() {
+            Some(_) => Authority::existing()?,
+            None => Authority::existing_or_new()?,
+        };
+        files.secrets.push((CA_KEY_FILE, authority.key().into_bytes()));
+        files.ca_certificate = authority.certificate()?;
+        for member in &layout.members {
+            let certificate = authority.issue(&member.name, &[member.address, spec.vip.addr()])?;
+            files.certificates.insert(member.name.clone(), certificate);
+        }
+    }
+    if !layout.recipients.is_empty() {
+        let collect = Task::ServerFiles(Box::new(layout.server.clone()));
+        files.server = session::query(session.node(&layout.primary.node)?, &collect)?;
+    }
+    Ok(files)
+}
+
+fn plan(layout: &Layout<'_>, local: &str, files: &SharedFiles, options: &CommonOptions, drill: DrillOption) -> Plan {
+    let mut plan = layout.plan(local, files);
     if drill == DrillOption::Offer {
         // A script that reruns the command must not reboot a node each time.
         let replicas = if options.consent.yes {
@@ -159,15 +238,7 @@ fn plan(layout: &Layout<'_>, local: &str, options: &CommonOptions, drill: DrillO
         };
         plan.steps.extend(layout.drill(local, replicas));
     }
-    Ok(plan)
-}
-
-/// The content of this file, which other nodes may already share, or a new secret.
-fn secret<const BYTES: usize>(path: &str) -> Result<Vec<u8>> {
-    match files::read(Path::new(path))? {
-        Some(secret) if !secret.is_empty() => Ok(secret),
-        _ => Ok(random::hex::<BYTES>()?.into_bytes()),
-    }
+    plan
 }
 
 fn confirm_and_apply(session: &Session, layout: &Layout<'_>, plan: &Plan, options: &CommonOptions) -> Result<Health> {
@@ -208,13 +279,11 @@ fn report(layout: &Layout<'_>) -> Result<Health> {
     output::say("");
     health::text::print(&summary);
     output::say("");
-    let next = match layout.spec.mode.is_adoption() {
-        true => "Run `baton doctor` to check the rest of this cluster's configuration.".to_owned(),
-        false => format!(
-            "Point applications to {}, not to localhost or a single node.",
-            layout.spec.vip.addr()
-        ),
+    let mut next = match layout.spec.mode.is_adoption() {
+        true => vec!["Run `baton doctor` to check the rest of this cluster's configuration.".to_owned()],
+        false => repointing(layout),
     };
-    output::say_wrapped("", &format!("{next} {}", access::describe(layout.firewall.as_ref())));
+    next.push(access::describe(layout.firewall.as_ref(), layout.server.port));
+    next.iter().for_each(|line| output::say_wrapped("", line));
     Ok(summary.state)
 }

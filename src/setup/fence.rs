@@ -1,17 +1,24 @@
 //! Fence devices as an administrator enters them. Their options may be credentials, so no error repeats them.
 
 use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
 
 use crate::cluster::crm::{Pairs, pairs};
 use crate::error::{During, Error, Result};
+use crate::platform::install::RUNNING;
 use crate::redact::scrub::Scrubber;
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
 /// With this option, Pacemaker asks the device which nodes it can fence.
 const HOST_CHECK: &str = "pcmk_host_check";
 const HOST_LISTS: [&str; 2] = ["pcmk_host_list", "pcmk_host_map"];
+const STATUS_LIMIT: Duration = Duration::from_secs(45);
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FenceDevice {
     pub(crate) agent: String,
     pub(crate) options: Pairs,
@@ -81,6 +88,65 @@ impl FenceDevice {
         let first = hosts.next()?;
         hosts.all(|host| host == first).then_some(first)
     }
+
+    /// Replaces the node names in the host list or map.
+    pub(crate) fn rename_nodes(&mut self, rename: impl Fn(&str) -> String) {
+        for (_, list) in self
+            .options
+            .iter_mut()
+            .filter(|(name, _)| HOST_LISTS.contains(&name.as_str()))
+        {
+            let mut renamed = String::new();
+            for entry in list.split_inclusive([' ', ',', ';']) {
+                let (node, rest) = entry.split_at(entry.find([':', ' ', ',', ';']).unwrap_or(entry.len()));
+                renamed += &(rename(node) + rest);
+            }
+            *list = renamed;
+        }
+    }
+
+    /// Asks the device for the power status of a running node, the way Pacemaker would. It switches nothing.
+    pub(crate) fn check_status(&self, node: &str) -> Result<()> {
+        let command = match self.agent.as_str() {
+            "fence_baton" => Command::new(RUNNING).args(["fence_baton"]),
+            agent => Command::new(format!("/usr/sbin/{agent}")),
+        };
+        let output = command.run_with(self.status_request(node).as_bytes(), Deadline::after(STATUS_LIMIT))?;
+        let printed = format!("{} {}", output.stderr, output.stdout);
+        let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
+        match output.status.code() {
+            Some(0) => Ok(()),
+            // fence_* agents also exit with 2 for an invalid option.
+            Some(2) => Err(Error::State(format!(
+                "it does not report {node} as powered on: {printed}"
+            ))),
+            _ => Err(Error::State(printed)),
+        }
+    }
+
+    fn status_request(&self, node: &str) -> String {
+        let option = |wanted: &str| {
+            self.options
+                .iter()
+                .find(|(name, _)| name == wanted)
+                .map(|(_, value)| value.as_str())
+        };
+        let mut request = String::new();
+        for (name, value) in self
+            .options
+            .iter()
+            .filter(|(name, _)| !name.starts_with("pcmk_") && name != "action")
+        {
+            request += &format!("{name}={value}\n");
+        }
+        let mut map = option("pcmk_host_map").unwrap_or_default().split([' ', ';']);
+        let plug = map.find_map(|entry| entry.strip_prefix(node)?.strip_prefix(':'));
+        let argument = option("pcmk_host_argument").unwrap_or("plug");
+        if argument != "none" && option("plug").or(option("port")).is_none() {
+            request += &format!("{argument}={}\n", plug.unwrap_or(node));
+        }
+        request + &format!("nodename={node}\naction=status\n")
+    }
 }
 
 /// The nodes that an option lists, as `n1 n2` or `n1:PLUG;n2:PLUG`.
@@ -136,6 +202,16 @@ mod tests {
         }
         let map = FenceDevice::parse("fence_baton pcmk_host_map=n1:a;n2:b").unwrap();
         assert!(map.fences("n2") && !map.fences("b") && !map.fences("n3"));
+    }
+
+    #[test]
+    fn a_status_call_names_the_plug_and_never_another_action() {
+        let mut device = FenceDevice::parse("fence_x action=off ip=bmc pcmk_host_map=N1:a;N10:b,c").unwrap();
+        device.rename_nodes(str::to_lowercase);
+        assert_eq!(
+            device.status_request("n10"),
+            "ip=bmc\nplug=b,c\nnodename=n10\naction=status\n"
+        );
     }
 
     #[test]

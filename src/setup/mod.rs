@@ -5,17 +5,22 @@
 
 mod apply;
 mod build;
+mod distribute;
 mod facts;
 mod fence;
+mod names;
 mod options;
 mod plan;
 mod prompts;
 mod remove;
+mod secrets;
 mod session;
 mod spec;
 mod task;
+mod timing;
 
 pub(crate) use build::{add, setup};
+pub(crate) use distribute::{apply_config, renew_certificates};
 pub(crate) use options::{AddOptions, SetupOptions};
 pub(crate) use remove::{remove_all, remove_node};
 pub(crate) use task::serve_task;

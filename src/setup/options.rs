@@ -8,7 +8,9 @@ use ipnet::IpNet;
 
 use super::facts::node::corosync_conf;
 use super::fence::{self, FenceDevice};
+use super::names::Names;
 use super::spec::{ClusterSpec, Mode, Sbd, VIP_RESOURCE};
+use super::timing::Timing;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::Pairs;
 use crate::context::{ClusterContext, PATIENT};
@@ -18,17 +20,10 @@ use crate::output::Consent;
 use crate::platform::{firewall, sbd};
 
 const ADOPTABLE_AGENTS: [&str; 2] = ["ocf:heartbeat:mysql", "ocf:heartbeat:mariadb"];
-/// Where setup expects a server.
-const DEFAULT_PATHS: [(&str, &str); 4] = [
-    ("config", "/etc/mysql/my.cnf"),
-    ("datadir", "/var/lib/mysql"),
-    ("socket", "/run/mysqld/mysqld.sock"),
-    ("user", "mysql"),
-];
 
 #[derive(clap::Args)]
 pub(crate) struct SetupOptions {
-    /// Host names of the database servers, including this one
+    /// The database servers, including this one, by host name or IP address
     #[arg(required_unless_present = "adopt", value_name = "NODE")]
     nodes: Vec<String>,
     /// The virtual IP that applications connect to, with its prefix length; it follows the primary
@@ -38,7 +33,7 @@ pub(crate) struct SetupOptions {
     #[arg(long, value_name = "NODE")]
     witness: Option<String>,
     /// Replace ocf:heartbeat:mysql or ocf:heartbeat:mariadb in this node's running cluster
-    #[arg(long, conflicts_with_all = ["nodes", "witness", "address", "data_from", "sbd"])]
+    #[arg(long, conflicts_with_all = ["nodes", "witness", "address", "data_from", "sbd", "second_link"])]
     pub(super) adopt: bool,
     /// Fence with watchdogs (diskless SBD) instead of devices; needs at least three nodes
     #[arg(long, conflicts_with_all = ["fence", "fence_file", "without_fencing"])]
@@ -55,13 +50,19 @@ pub(crate) struct SetupOptions {
     /// The initial primary, if several nodes have data
     #[arg(long, value_name = "NODE")]
     data_from: Option<String>,
+    /// How quickly a new cluster declares a server or a node failed; a running cluster keeps its timeouts
+    #[arg(long, value_name = "PROFILE", default_value = "production")]
+    timing: Timing,
+    /// An option file with a database administrator's user and password under [client]. Default: the client's login for root
+    #[arg(long, value_name = "FILE", value_parser = |path: &str| std::path::absolute(path))]
+    pub(super) defaults_file: Option<PathBuf>,
     #[command(flatten)]
     pub(super) common: CommonOptions,
 }
 
 #[derive(clap::Args)]
 pub(crate) struct AddOptions {
-    /// Host name of the new node
+    /// The new node, by host name or IP address
     node: String,
     #[command(flatten)]
     pub(super) common: CommonOptions,
@@ -75,6 +76,9 @@ pub(super) struct CommonOptions {
     /// Read fence devices from a file of mode 0600, one per line; keeps passwords out of the process list and shell history
     #[arg(long, value_name = "FILE", value_parser = |path: &str| std::path::absolute(path))]
     fence_file: Option<PathBuf>,
+    /// A second network for Corosync, in which every node has an address
+    #[arg(long, value_name = "NETWORK/PREFIX")]
+    second_link: Option<IpNet>,
     /// DELETE the current data of every node that gets a copy, instead of keeping it
     #[arg(long)]
     discard_old: bool,
@@ -87,15 +91,15 @@ pub(super) struct CommonOptions {
 
 impl SetupOptions {
     /// `cluster`: the cluster that runs baton's agent on this node, if any.
-    pub(super) fn spec(&self, cluster: Option<&ClusterContext>) -> Result<ClusterSpec> {
+    pub(super) fn spec(&self, cluster: Option<&ClusterContext>, names: &Names) -> Result<ClusterSpec> {
         let mut spec = match (self.adopt, cluster) {
             (true, None) => {
                 let context = ClusterContext::around(PATIENT, adoptable_resource)?;
                 let (resource, kept) = (Box::new(context.resource.clone()), kept_parameters(&context));
-                self.adoption(&context, |_| Mode::Adopt { resource, kept })?
+                self.adoption(&context, names, |_| Mode::Adopt { resource, kept })?
             }
-            (true, Some(context)) => self.adoption(context, |primary| Mode::FinishAdoption { primary })?,
-            (false, _) => self.listed_nodes(cluster)?,
+            (true, Some(context)) => self.adoption(context, names, |primary| Mode::FinishAdoption { primary })?,
+            (false, _) => self.listed_nodes(cluster, names)?,
         };
         for text in &self.client {
             let expected = "an IP address, a network such as 192.0.2.0/24, or all";
@@ -110,11 +114,14 @@ impl SetupOptions {
                     .push(network.ok_or_else(|| Error::parameter("--client", text, expected))?);
             }
         }
-        require_devices(&spec, &spec.nodes)?;
+        spec.timing = match cluster {
+            Some(context) if context.has_watchdogs() => watchdog_timing(context),
+            _ => self.timing,
+        };
         Ok(spec)
     }
 
-    fn listed_nodes(&self, cluster: Option<&ClusterContext>) -> Result<ClusterSpec> {
+    fn listed_nodes(&self, cluster: Option<&ClusterContext>, names: &Names) -> Result<ClusterSpec> {
         let text = self.address.as_deref().unwrap_or_default();
         let vip = text.parse::<IpNet>().ok().filter(|vip| vip.prefix_len() > 0);
         let expected = "an IP address with its prefix length, such as 192.0.2.100/24";
@@ -129,8 +136,10 @@ impl SetupOptions {
                 old_vip: replaced_vip(context, vip.addr())?,
             },
         };
-        let mut spec = self.common.spec(mode, self.nodes.clone(), self.witness.clone(), vip)?;
-        spec.data_from.clone_from(&self.data_from);
+        let mut spec = self
+            .common
+            .spec(mode, self.nodes.clone(), self.witness.clone(), vip, names)?;
+        spec.data_from = self.data_from.as_ref().map(|node| names.host_name(node));
         spec.node_ids = corosync_conf()?.node_ids();
         if cluster.is_some_and(ClusterContext::has_watchdogs) {
             spec.sbd = Sbd::AlreadyEnabled;
@@ -143,10 +152,13 @@ impl SetupOptions {
         Ok(spec)
     }
 
-    fn adoption(&self, context: &ClusterContext, mode: impl FnOnce(String) -> Mode) -> Result<ClusterSpec> {
-        let Resource {
-            id, top, parameters, ..
-        } = &context.resource;
+    fn adoption(
+        &self,
+        context: &ClusterContext,
+        names: &Names,
+        mode: impl FnOnce(String) -> Mode,
+    ) -> Result<ClusterSpec> {
+        let Resource { id, top, .. } = &context.resource;
         let refuse = |why: String| Err(Error::State(format!("{why}. Nothing was changed")));
         let Some(primary) = context.primary() else {
             return refuse(format!("{id} is not promoted on any node: crm resource start {top}"));
@@ -158,19 +170,9 @@ impl SetupOptions {
                 "a virtual IP of {top} is not running on {primary}: crm_mon --one-shot --inactive"
             ));
         }
-        for (name, default) in DEFAULT_PATHS {
-            let value = parameters
-                .get(name)
-                .map_or(default, |value| value.trim_end_matches('/'));
-            if value.replace("/var/run/", "/run/") != default {
-                return refuse(format!(
-                    "{id} has {name}={value}, but --adopt needs {default}: see docs/manual-setup.md"
-                ));
-            }
-        }
         let mut spec = self
             .common
-            .spec(mode(primary.clone()), nodes.clone(), None, current_vip(context)?)?;
+            .spec(mode(primary.clone()), nodes.clone(), None, current_vip(context)?, names)?;
         spec.node_ids = nodes.into_iter().zip(1..).collect();
         spec.data_from = Some(primary);
         let switches = ["stonith-enabled", "fencing-enabled"].map(|name| context.configuration.option(name));
@@ -180,37 +182,44 @@ impl SetupOptions {
 }
 
 impl AddOptions {
-    pub(super) fn spec(&self, context: &ClusterContext) -> Result<ClusterSpec> {
+    pub(super) fn spec(&self, context: &ClusterContext, names: &Names) -> Result<ClusterSpec> {
         let no_primary = || Error::State("the cluster has no primary to copy from: baton status".to_owned());
-        let (primary, node) = (context.primary().ok_or_else(no_primary)?, self.node.clone());
+        let (primary, node) = (context.primary().ok_or_else(no_primary)?, names.host_name(&self.node));
         let (node_ids, database_nodes) = (own_members()?, context.nodes());
         // The node may be listed already: as the witness, or after an interrupted run.
         let others = node_ids.keys().filter(|name| **name != node).cloned();
         let (mut nodes, mut witness): (Vec<_>, Vec<_>) = others.partition(|name| database_nodes.contains(name));
         nodes.push(node.clone());
         let mode = Mode::Add { primary, node };
-        let mut spec = self.common.spec(mode, nodes, witness.pop(), current_vip(context)?)?;
-        if !node_ids.contains_key(&self.node) {
-            require_devices(&spec, std::slice::from_ref(&self.node))?;
-        }
+        let mut spec = self
+            .common
+            .spec(mode, nodes, witness.pop(), current_vip(context)?, names)?;
         spec.node_ids = node_ids;
         if context.has_watchdogs() {
-            spec.sbd = Sbd::AlreadyEnabled;
+            (spec.sbd, spec.timing) = (Sbd::AlreadyEnabled, watchdog_timing(context));
         }
         Ok(spec)
     }
 }
 
 impl CommonOptions {
-    fn spec(&self, mode: Mode, mut nodes: Vec<String>, witness: Option<String>, vip: IpNet) -> Result<ClusterSpec> {
+    fn spec(
+        &self,
+        mode: Mode,
+        mut nodes: Vec<String>,
+        witness: Option<String>,
+        vip: IpNet,
+        names: &Names,
+    ) -> Result<ClusterSpec> {
         nodes.extend(witness.clone());
+        let nodes = Vec::from_iter(nodes.iter().map(|node| names.host_name(node)));
         for (at, name) in nodes.iter().enumerate() {
             // Names end up in XPath expressions and crmsh commands.
             let is_plain = name
                 .bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
-            if !is_plain || name.starts_with('-') || name.is_empty() {
-                return Err(Error::parameter("NODE", name, "a host name"));
+            if !is_plain && name.parse::<IpAddr>().is_err() || name.starts_with('-') || name.is_empty() {
+                return Err(Error::parameter("NODE", name, "a host name or an IP address"));
             }
             if nodes[..at].contains(name) {
                 return Err(Error::parameter("NODE", name, "each node once"));
@@ -224,13 +233,19 @@ impl CommonOptions {
         if let Some(path) = &self.fence_file {
             devices.extend(fence::read_file(path)?);
         }
+        devices
+            .iter_mut()
+            .for_each(|device| device.rename_nodes(|node| names.host_name(node)));
         Ok(ClusterSpec {
             has_fencing: mode.primary().is_some(),
             mode,
             nodes,
-            witness,
+            witness: witness.map(|node| names.host_name(&node)),
             node_ids: BTreeMap::new(),
+            addresses: names.addresses.clone(),
             vip,
+            second_link: self.second_link.map(|network| network.trunc()),
+            timing: Timing::Production,
             data_from: None,
             clients: Vec::new(),
             devices,
@@ -240,10 +255,20 @@ impl CommonOptions {
     }
 }
 
-/// If any fence device is given, these nodes need one each.
-fn require_devices(spec: &ClusterSpec, nodes: &[String]) -> Result<()> {
-    for node in nodes {
-        if !spec.devices.is_empty() && !spec.devices.iter().any(|device| device.fences(node)) {
+/// A new node's watchdog must match the time that the others wait for it.
+fn watchdog_timing(context: &ClusterContext) -> Timing {
+    let names = ["stonith-watchdog-timeout", "fencing-watchdog-timeout"];
+    match names.iter().find_map(|name| context.configuration.option(name)) {
+        Some(timeout) if timeout == Timing::Production.watchdog_fencing() => Timing::Production,
+        _ => Timing::Fast,
+    }
+}
+
+/// If any fence device is given, every node needs one; with `baton add`, only a new node.
+pub(super) fn require_devices(spec: &ClusterSpec) -> Result<()> {
+    for node in &spec.nodes {
+        let has_one = matches!(spec.mode, Mode::Add { .. }) && spec.is_member(node);
+        if !has_one && !spec.devices.is_empty() && !spec.devices.iter().any(|device| device.fences(node)) {
             let fix = format!("add --fence 'AGENT NAME=VALUE ... pcmk_host_list={node}'");
             return Err(Error::State(format!("no fence device is given for {node}: {fix}")));
         }

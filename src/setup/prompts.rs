@@ -1,13 +1,18 @@
 //! Asks for what the command line leaves open.
 
+use std::io::BufRead;
 use std::path::Path;
+
+use nix::sys::termios::{LocalFlags, SetArg, tcgetattr, tcsetattr};
 
 use super::fence::FenceDevice;
 use super::plan::warnings::WITHOUT_FENCING;
 use super::spec::{ClusterSpec, Sbd};
-use crate::error::Result;
+use crate::error::{Error, Result};
+use crate::mysql::admin::provision::AdminLogin;
 use crate::output;
 use crate::platform::sbd;
+use crate::sys::signals::SignalGuard;
 
 pub(super) const FENCING_OPTIONS: &str = "--fence 'AGENT NAME=VALUE ...', or --without-fencing";
 const NO_DEVICE: &str = "without fencing";
@@ -28,6 +33,31 @@ pub(super) fn initial_primary(conflict: &str, spec: &ClusterSpec) -> Result<Opti
             _ => output::say(&format!("Enter one of {}.", spec.database_nodes().join(", "))),
         }
     }
+}
+
+/// None if the password is empty.
+pub(super) fn login(node: &str, refusal: &str) -> Result<Option<AdminLogin>> {
+    output::say_wrapped("", &format!("Cannot log in to the database on {node}: {refusal}"));
+    let user = output::ask("Database administrator [root]: ", "--defaults-file")?;
+    let user = if user.is_empty() { "root".to_owned() } else { user };
+    let password = read_hidden(&format!("Password of {user} (empty to cancel):"))
+        .map_err(|error| Error::os("reading the password", error))?;
+    let password = Some(password).filter(|password| !password.is_empty());
+    Ok(password.is_some().then_some(AdminLogin { user, password }))
+}
+
+fn read_hidden(question: &str) -> std::io::Result<String> {
+    // Ctrl-C would leave the terminal without echo.
+    let _guard = SignalGuard::new();
+    let (stdin, mut line) = (std::io::stdin(), String::new());
+    let shown = tcgetattr(&stdin)?;
+    let mut hidden = shown.clone();
+    hidden.local_flags.remove(LocalFlags::ECHO);
+    tcsetattr(&stdin, SetArg::TCSANOW, &hidden)?;
+    output::say(question);
+    let read = stdin.lock().read_line(&mut line);
+    tcsetattr(&stdin, SetArg::TCSANOW, &shown)?;
+    read.map(|_| line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 fn allows_sbd(spec: &ClusterSpec) -> bool {

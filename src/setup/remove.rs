@@ -3,19 +3,17 @@
 use std::net::Ipv4Addr;
 use std::path::Path;
 
-use super::apply::executor::Executor;
+use super::apply::executor::confirm_and_run;
 use super::facts::node::{NodeFacts, Query, corosync_conf};
 use super::options::{own_members, vips};
 use super::plan::access::node_addresses;
 use super::plan::checks::LEAVE_BY_HAND;
 use super::plan::removal::Removal;
-use super::plan::step::{Plan, Step};
 use super::session::{self, Session};
 use super::task::Task;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
 use crate::health::Health;
-use crate::health::problems::Problem;
 use crate::output;
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::{sbd, systemd};
@@ -23,26 +21,22 @@ use crate::platform::{sbd, systemd};
 pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
     let is_online = check_removable(context, node)?;
     let remaining = Vec::from_iter(own_members()?.into_keys().filter(|name| name != node));
-    let session = open(
+    let session = Session::of_cluster(
         context,
         &[&remaining[..], is_online.then(|| node.to_owned()).as_slice()].concat(),
     )?;
     let vip = vips(context)
         .first()
         .map_or(Ipv4Addr::LOCALHOST.into(), |vip| vip.addr());
-    let mut facts = session.facts(&Query {
-        nodes: remaining.clone(),
-        vip,
-        fence_agents: Vec::new(),
-    })?;
+    let facts = session.facts(&Query::new(&remaining, vip))?;
     let removal = removal(context, &facts)?;
-    facts.retain(|other| other.node != node);
     let mut firewalls = Vec::new();
     for other in &facts {
         if let Some(clients) = other.allowed_clients.clone() {
             firewalls.push((
                 other.node.clone(),
                 Firewall {
+                    port: removal.port,
                     nodes: node_addresses(&facts, vip),
                     clients,
                 },
@@ -50,7 +44,7 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
         }
     }
     let mut notes = vec![format!(
-        "{node} keeps the replication password in its data directory, and a copy of the CIB: see docs/security.md."
+        "{node} keeps the password hashes in its data directory, and a copy of the CIB: see docs/security.md."
     )];
     if !is_online {
         notes.push(format!(
@@ -64,7 +58,7 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
         ));
     }
     let done = format!("{node} was removed. Remaining nodes: {}.", remaining.join(", "));
-    confirm_and_apply(
+    confirm_and_run(
         &session,
         removal.one_node(node, is_online, &firewalls),
         &notes,
@@ -107,7 +101,7 @@ fn check_removable(context: &ClusterContext, node: &str) -> Result<bool> {
 
 pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Health> {
     let members = Vec::from_iter(own_members()?.into_keys());
-    let session = open(context, &members)?;
+    let session = Session::of_cluster(context, &members)?;
     let local = &session.local;
     if database_names(PATIENT).len() > 1 {
         let message = "this cluster runs several databases: first delete the others with crm or pcs";
@@ -141,34 +135,21 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
     }
     if Path::new(firewall::RULES).exists() {
         notes.push(format!(
-            "{} keeps restricting port 3306: see {}.",
+            "{} keeps restricting the database port: see {}.",
             firewall::UNIT,
             firewall::RULES
         ));
     }
     let vip = Ipv4Addr::LOCALHOST.into();
-    let facts = session.facts(&Query {
-        nodes: Vec::new(),
-        vip,
-        fence_agents: Vec::new(),
-    })?;
+    let facts = session.facts(&Query::new(&members, vip))?;
     let steps = removal(context, &facts)?.whole_cluster(&vips, context.has_watchdogs());
-    confirm_and_apply(
+    confirm_and_run(
         &session,
         steps,
         &notes,
         yes,
         &format!("{local} now runs the database without a cluster."),
     )
-}
-
-fn open(context: &mut ClusterContext, nodes: &[String]) -> Result<Session> {
-    let session = Session::open(nodes, &context.own_name).map_err(|problems| {
-        problems.iter().for_each(Problem::print);
-        Error::State("nothing was changed: fix these errors and rerun the command".to_owned())
-    })?;
-    context.refresh()?;
-    Ok(session)
 }
 
 fn removal<'a>(context: &'a ClusterContext, facts: &[NodeFacts]) -> Result<Removal<'a>> {
@@ -182,6 +163,7 @@ fn removal<'a>(context: &'a ClusterContext, facts: &[NodeFacts]) -> Result<Remov
         resource: &context.resource.id,
         conf: corosync_conf()?,
         product: server.product,
+        port: server.port,
         database_nodes,
     })
 }
@@ -189,26 +171,4 @@ fn removal<'a>(context: &'a ClusterContext, facts: &[NodeFacts]) -> Result<Remov
 fn has_incomplete_data(context: &ClusterContext, session: &Session, node: &str) -> Result<bool> {
     Ok(context.nodes().iter().any(|name| name == node)
         && !session::query::<bool>(session.node(node)?, &Task::HasCompleteData)?)
-}
-
-fn confirm_and_apply(session: &Session, steps: Vec<Step>, notes: &[String], yes: bool, done: &str) -> Result<Health> {
-    let plan = &Plan {
-        steps,
-        roll_back_first: Vec::new(),
-    };
-    let executor = Executor {
-        session,
-        plan,
-        devices: &[],
-        assume_yes: yes,
-    };
-    executor.print_plan(notes);
-    if !output::confirm("Continue?", yes)? {
-        return Ok(Health::Degraded);
-    }
-    let health = executor.run();
-    if health == Health::Fine {
-        output::say(done);
-    }
-    Ok(health)
 }

@@ -7,19 +7,23 @@ use serde::de::DeserializeOwned;
 
 use super::facts::node::{NodeFacts, Query};
 use super::facts::ports::{self, PortProbe};
+use super::fence;
+use super::names::{self, Names};
 use super::spec::ClusterSpec;
 use super::task::{self, COMMAND_LOCK, Task};
 use crate::cluster::corosync::Member;
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::problems::Problem;
 use crate::output;
 use crate::remote::{self, Node, join};
+use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::Lock;
 use crate::sys::parallel::at_once;
-use crate::sys::{clock, resolve};
 
-const QUERY_LIMIT: Duration = Duration::from_secs(60);
+/// Listing many tables takes minutes.
+const QUERY_LIMIT: Duration = Duration::from_secs(600);
 /// Long enough for package downloads, and for a server's shutdown.
 const CHANGE_LIMIT: Duration = Duration::from_secs(3600);
 /// The nodes do not start probing at the same moment, so a failed short probe is repeated for longer.
@@ -27,7 +31,9 @@ const PROBE_DURATIONS: [Duration; 2] = [Duration::from_secs(1), Duration::from_s
 
 pub(crate) struct Session {
     pub(crate) local: String,
+    /// Under their host names.
     pub(crate) nodes: Vec<Node>,
+    pub(super) names: Names,
     _lock: Lock,
 }
 
@@ -46,7 +52,7 @@ impl From<Failure> for Error {
 
 impl Session {
     /// Connects to these nodes, and waits for any task that an interrupted command has left running.
-    pub(crate) fn open(names: &[String], local: &str) -> std::result::Result<Session, Vec<Problem>> {
+    pub(crate) fn open(typed: &[String], local: &str) -> std::result::Result<Session, Vec<Problem>> {
         let failed = |error: Error| vec![Problem::everywhere(error.to_string(), None)];
         let busy = |node: &str| {
             let problem = "another `baton setup`, `add` or `remove` is running there: let it finish, or stop it";
@@ -59,17 +65,41 @@ impl Session {
         let lock = task::try_lock(COMMAND_LOCK)
             .map_err(failed)?
             .ok_or_else(|| busy(local))?;
-        let session = Session {
+        let mut session = Session {
             local: local.to_owned(),
-            nodes: connect(names, local)?,
+            nodes: Vec::new(),
+            names: Names::default(),
             _lock: lock,
         };
+        for (mut node, typed) in connect(typed, local)?.into_iter().zip(typed) {
+            if node.name != local {
+                node.name = query(&node, &Task::HostName).map_err(failed)?;
+            }
+            session.names.insert(typed, &node.name);
+            if session.node(&node.name).is_err() {
+                session.nodes.push(node);
+            }
+        }
         for node in &session.nodes {
             if node.name != local && query(node, &Task::IsCommandRunning).map_err(failed)? {
                 return Err(busy(&node.name));
             }
             await_idle(node).map_err(failed)?;
         }
+        Ok(session)
+    }
+
+    /// The same for members of a running cluster. Prints why that is not possible.
+    pub(crate) fn of_cluster(context: &mut ClusterContext, nodes: &[String]) -> Result<Session> {
+        let mut session = Session::open(nodes, &context.own_name).map_err(|problems| {
+            problems.iter().for_each(Problem::print);
+            Error::State("nothing was changed: fix these errors and rerun the command".to_owned())
+        })?;
+        // A cluster that was set up by hand may know a node by another name than its host name.
+        for (node, name) in session.nodes.iter_mut().zip(nodes) {
+            node.name.clone_from(name);
+        }
+        context.refresh()?;
         Ok(session)
     }
 
@@ -89,16 +119,41 @@ impl Session {
             facts.node.clone_from(&node.name);
             Ok(facts)
         };
-        at_once(&self.nodes, gather).into_iter().collect()
+        at_once(&asked.nodes, |name| gather(self.node(name)?))
+            .into_iter()
+            .collect()
     }
 
-    pub(crate) fn blocked_ports(&self, spec: &ClusterSpec, members: &[Member]) -> Result<Vec<Problem>> {
+    /// Asks each device for the status of each of its nodes, from every other node: any of them may have to fence it.
+    pub(crate) fn failing_fence_devices(&self, spec: &ClusterSpec) -> Vec<Problem> {
+        let check = |node: &Node| {
+            let mut problems = Vec::new();
+            for device in spec.devices.iter().filter(|device| !device.is_manual()) {
+                for target in spec
+                    .nodes
+                    .iter()
+                    .filter(|name| **name != node.name && device.fences(name))
+                {
+                    if let Err(error) = query::<()>(node, &Task::CheckFence(device.clone(), target.clone())) {
+                        let error = fence::redact(&error.to_string(), &spec.devices);
+                        let error = error.trim_start_matches(&format!("{}: ", node.name));
+                        let problem = format!("{} cannot get the power status of {target}: {error}", device.agent);
+                        problems.push(Problem::on(&node.name, problem, None));
+                    }
+                }
+            }
+            problems
+        };
+        at_once(&self.nodes, check).concat()
+    }
+
+    pub(crate) fn blocked_ports(&self, spec: &ClusterSpec, members: &[Member], port: u16) -> Result<Vec<Problem>> {
         let mut problems = Vec::new();
         for duration in PROBE_DURATIONS {
             let reports = at_once(members, |member| {
                 query(
                     self.node(&member.name)?,
-                    &Task::ProbePorts(PortProbe::new(spec, member, members, duration)),
+                    &Task::ProbePorts(PortProbe::new(spec, member, members, port, duration)),
                 )
             });
             problems = ports::blocked(members, &reports.into_iter().collect::<Result<Vec<_>>>()?);
@@ -139,13 +194,19 @@ fn await_idle(node: &Node) -> Result<()> {
 fn connect(names: &[String], local: &str) -> std::result::Result<Vec<Node>, Vec<Problem>> {
     loop {
         let (mut nodes, mut unreachable, mut problems) = (Vec::new(), Vec::new(), Vec::new());
-        let attempts = at_once(names, |name| match name == local {
-            true => Ok(Node::local(name)),
+        let attempts = at_once(names, |name| match names::is_this_host(name, local) {
+            true => Ok(Node::local(local)),
             false => Node::connect(name)?.with_own_binary(),
         });
         for (name, attempt) in names.iter().zip(attempts) {
             match attempt.map_err(|error| error.to_string()) {
                 Ok(node) => nodes.push(node),
+                Err(error) if error.contains("Could not resolve hostname") => {
+                    let problem =
+                        "this name does not resolve. Check its spelling, use the node's IP address instead, or add it:";
+                    problems.push(Problem::on(name, problem, Some(remote::hint(name, &error))));
+                    unreachable.push(name.clone());
+                }
                 Err(error) => {
                     let problem = format!("{error}. Add --join {name} to work without SSH, or fix it:");
                     problems.push(Problem::on(name, problem, Some(remote::hint(name, &error))));
@@ -157,7 +218,7 @@ fn connect(names: &[String], local: &str) -> std::result::Result<Vec<Node>, Vec<
             return Ok(nodes);
         }
         // A mistyped node would never join, and a script would wait in vain, with tokens in its log.
-        let exists = |name: &String| resolve::addresses(name, 0, Deadline::after(QUERY_LIMIT)).is_ok();
+        let exists = |name: &String| !names::lookup(name).is_empty();
         if !std::io::stdout().is_terminal() || !unreachable.iter().all(exists) {
             return Err(problems);
         }

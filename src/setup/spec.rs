@@ -1,16 +1,28 @@
 //! The cluster that a command is to produce.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use ipnet::IpNet;
 
 use super::fence::FenceDevice;
+use super::timing::Timing;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
 
 pub(crate) const PASSWORD_FILE: &str = "/etc/baton/replication.password";
 /// Not `replica`: a server may have that user already, with a more specific host or a password that others depend on.
 pub(crate) const REPLICATION_USER: &str = "baton_replica";
+/// The agent's own account, so that root's password can change.
+pub(crate) const ADMIN_USER: &str = "baton_admin";
+pub(crate) const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";
+pub(crate) const CA_KEY_FILE: &str = "/etc/baton/ca.key";
+/// Under /etc/mysql, where AppArmor lets the server read.
+pub(crate) const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
+/// The SQL that lets local users log in through the virtual IP. It has their password hashes.
+pub(crate) const ACCOUNT_SCRIPT: &str = "/var/lib/baton/application-users.sql";
+/// The operating system's user for the server.
+pub(crate) const SERVER_USER: &str = "mysql";
 pub(crate) const VIP_RESOURCE: &str = "db-ip";
 
 #[derive(Debug, Clone)]
@@ -71,7 +83,12 @@ pub(crate) struct ClusterSpec {
     pub(crate) witness: Option<String>,
     /// The IDs of the nodes that are members already.
     pub(crate) node_ids: BTreeMap<String, usize>,
+    /// Where the nodes were reached that were named by something other than their host name.
+    pub(crate) addresses: BTreeMap<String, IpAddr>,
     pub(crate) vip: IpNet,
+    /// The network of a second Corosync link.
+    pub(crate) second_link: Option<IpNet>,
+    pub(crate) timing: Timing,
     pub(crate) data_from: Option<String>,
     /// Who may connect to the database besides the nodes; empty: whoever can today.
     pub(crate) clients: Vec<IpNet>,
@@ -107,16 +124,11 @@ impl ClusterSpec {
     }
 }
 
-/// The database resource of a new cluster, with the parameters that are needed to inspect a server.
+/// The IDs of a new cluster's database resource.
 pub(crate) fn default_resource() -> Resource {
-    let parameters = [
-        ("replication_user", REPLICATION_USER),
-        ("replication_password_file", PASSWORD_FILE),
-    ];
     Resource {
         id: "db".to_owned(),
         top: "db-clone".to_owned(),
-        parameters: BTreeMap::from(parameters.map(|(name, value)| (name.to_owned(), value.to_owned()))),
         ..Resource::default()
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! It runs in a process of its own, even on the local node, so neither Ctrl-C nor a lost connection stops it halfway.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::sys::signal::SigSet;
@@ -11,10 +11,14 @@ use serde::{Deserialize, Serialize};
 use super::apply::journal;
 use super::facts::node::{self, Query};
 use super::facts::ports::PortProbe;
+use super::facts::server_files;
+use super::fence::FenceDevice;
 use super::plan::change::Change;
 use super::plan::step::Phase;
 use crate::error::{Error, Result};
+use crate::mysql::admin::provision::{self, Installed};
 use crate::output;
+use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::{self, Lock, RUN_DIRECTORY};
 
@@ -29,10 +33,16 @@ const TASK_LOCK: &str = "setup-task.lock";
 /// Not `Debug`: changes contain secrets.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Task {
+    HostName,
     IsCommandRunning,
     IsTaskRunning,
     Facts(Query),
+    /// For a copy in this data directory.
+    Room(PathBuf),
     ProbePorts(PortProbe),
+    /// Asks a fence device for the status of this node.
+    CheckFence(FenceDevice, String),
+    ServerFiles(Box<Installed>),
     HasCompleteData,
     Apply(Vec<Change>, Phase),
     Commit,
@@ -59,10 +69,14 @@ pub(crate) fn serve_task() -> Result<()> {
 
 fn run(task: Task) -> Result<String> {
     match task {
+        Task::HostName => answer(Ok(clock::host_name())),
         Task::IsCommandRunning => answer(try_lock(COMMAND_LOCK).map(|lock| lock.is_none())),
         Task::IsTaskRunning => answer(try_lock(TASK_LOCK).map(|lock| lock.is_none())),
         Task::Facts(query) => answer(node::gather(&query)),
         Task::ProbePorts(probe) => answer(Ok(probe.run())),
+        Task::Room(datadir) => answer(Ok(provision::room(&datadir))),
+        Task::CheckFence(device, node) => answer(device.check_status(&node)),
+        Task::ServerFiles(server) => answer(server_files::collect(&server)),
         Task::HasCompleteData => answer(node::has_complete_data()),
         Task::Apply(changes, phase) => answer(exclusively(|| journal::apply(&changes, phase))),
         Task::Commit => answer(exclusively(journal::commit)),

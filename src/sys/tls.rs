@@ -141,16 +141,6 @@ pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
     Ok((Arc::new(config), fingerprint))
 }
 
-/// A new certificate for this name and its key, as PEM.
-///
-/// # Errors
-/// When there are no random numbers.
-pub(crate) fn self_signed(name: &str) -> Result<String> {
-    let made = rcgen::generate_simple_self_signed([name.to_owned()]);
-    let made = made.map_err(|error| Error::State(format!("cannot generate a certificate: {error}")))?;
-    Ok(made.cert.pem() + &made.signing_key.serialize_pem())
-}
-
 /// The file with the certificates of the system's authorities.
 pub(crate) fn system_bundle() -> Option<&'static Path> {
     SYSTEM_BUNDLES.iter().map(Path::new).find(|path| path.exists())

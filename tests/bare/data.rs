@@ -13,7 +13,7 @@ const OWN_TABLE: &str =
 /// Moves the TLS key into the data directory, under a name that only the configuration identifies as a key.
 const KEY_IN_DATADIR: &str = r"
     cd /var/lib/mysql
-    cp --preserve /etc/mysql/lab.pem tls-identity || cp --preserve server-key.pem tls-identity
+    openssl genpkey -algorithm ed25519 | install -o mysql -m 400 /dev/stdin tls-identity
     printf '[mysqld]\nssl_key = /var/lib/mysql/tls-identity\n' >$(echo /etc/mysql/m*.conf.d)/zy-key.cnf";
 
 fn sql(nodes: &Nodes, node: &str, client: &str, statements: &str) {
@@ -34,10 +34,6 @@ fn expect(nodes: &Nodes, command: &str, code: u8, phrases: &[&str]) {
 /// Makes n2 a working replica of n1 that has one more table, and starts the client.
 pub(super) fn start_replica_with_own_table(nodes: &Nodes, client: &str) {
     let source = if client == "mysql" {
-        // Both nodes come from one image, and MySQL does not replicate between equal server UUIDs.
-        nodes
-            .sh("n2", "rm /var/lib/mysql/auto.cnf && systemctl restart mysql")
-            .expect(0);
         MYSQL_SOURCE
     } else {
         MARIADB_SOURCE

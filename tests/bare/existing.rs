@@ -132,14 +132,7 @@ fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
         sed -i 's/^bind-address.*/bind-address = {ADDRESS}/' /etc/mysql/mariadb.conf.d/50-server.cnf"
     ));
     nodes.start_client();
-    for node in ["n1", "n2"] {
-        nodes
-            .sh(
-                node,
-                "rm /etc/mysql/mariadb.conf.d/60-lab.cnf; systemctl restart mariadb",
-            )
-            .expect(0);
-    }
+    nodes.type_there("systemctl restart mariadb");
     nodes.type_there(&format!("echo {ADDRESS} >/tmp/host"));
     let told = words(&nodes.type_there(&setup(2)));
     assert!(told.contains("open only to the nodes, 10.97.0.0/24,"), "{told}");
@@ -147,7 +140,7 @@ fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
     nodes
         .sh(
             "n2",
-            "mariadb --vertical --execute 'SHOW SLAVE STATUS' | grep 'SSL_Allowed: Yes'",
+            "mariadb --vertical --execute 'SHOW SLAVE STATUS' | grep 'Verify_Server_Cert: Yes'",
         )
         .expect(0);
     a_failover_loses_nothing(&nodes, "mariadb");

@@ -42,11 +42,11 @@ pub(super) const BROKEN: &str = r#"
     chmod 755 mysql"#;
 pub(super) const FIXED: &str = "rm /usr/lib/ocf/resource.d/baton/mysql";
 
-/// The cutover fails, and every node ends up as it was. n2 is a replica of n1.
-pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str) {
+/// The cutover fails, and every node ends up as it was. Afterwards, the client's rows reach the nodes in `with_data`.
+pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data: &[&str]) {
     let state = format!(
         "find /etc/mysql /etc/baton /etc/systemd/system/m*.d -type f | sort | xargs sha256sum; systemctl is-enabled {client}
-        {client} --execute 'SELECT @@server_id, @@read_only, @@sync_binlog'; pgrep 'corosync|pacemakerd'"
+        {client} --execute 'SELECT @@server_id, @@read_only, @@sync_binlog; SELECT User FROM mysql.user'; pgrep 'corosync|pacemakerd'"
     );
     let states = || ["n1", "n2"].map(|node| nodes.sh(node, &state).stdout);
     let before = states();
@@ -59,7 +59,9 @@ pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str) {
     assert_eq!(states(), before);
     nodes.wait_for_writes();
     let replicated = format!("SELECT MAX(id) >= {} FROM shop.orders", nodes.confirmed());
-    nodes.until("n2", &format!("{client} --execute '{replicated}' | grep -x 1"));
+    for node in with_data {
+        nodes.until(node, &format!("{client} --execute '{replicated}' | grep -x 1"));
+    }
     nodes.sh("n1", FIXED).expect(0);
 }
 

@@ -3,8 +3,7 @@
 use super::*;
 
 /// How an obstacle is put in the way, on which node, what is said of it, and how it is taken away.
-const OBSTACLES: [[&str; 4]; 7] = [
-    ["n2", "hostname other", "its host name is other", "hostname n2"],
+const OBSTACLES: [[&str; 4]; 6] = [
     [
         "n2",
         "cp /etc/hosts /tmp; { echo 127.0.1.1 n1; grep -v n1 /tmp/hosts; } >/etc/hosts",

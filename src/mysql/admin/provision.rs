@@ -1,242 +1,210 @@
-//! A server that no cluster looks after yet: what `baton setup` asks of it, and prepares in it.
+//! What `baton setup` finds out about a server, and prepares in it.
+
+mod accounts;
+mod configured;
+mod discovery;
+mod survey;
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
-use std::os::unix::fs::{PermissionsExt, lchown};
 use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::options;
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::store;
 use crate::mysql::config::{self, Config};
-use crate::mysql::connection::Row;
+use crate::mysql::dialect;
 pub(crate) use crate::mysql::dialect::{CERTIFICATE, Family, Product};
 use crate::mysql::reseed::{files, give};
-use crate::mysql::server::{connect, daemon, tables};
-use crate::mysql::state::{Link, Liveness, Thread};
+use crate::mysql::server::{connect, daemon};
+use crate::mysql::state::{Liveness, Thread};
+use crate::sys::clock;
 use crate::sys::deadline::Deadline;
-use crate::sys::files::{free_space, replace};
-use crate::sys::tls;
+use crate::sys::files::free_space;
+pub(crate) use accounts::{
+    AdminLogin, copy_local_accounts, create_admin, create_replication_accounts, drop_admin, has_admin,
+};
+pub(crate) use configured::Configured;
+pub(crate) use discovery::{discover, running_server};
+pub(crate) use survey::ServerSettings;
 
-const ASK: Duration = Duration::from_secs(5);
-/// What a server has without anybody having made it. Some packages make an empty `test`.
+const ASK: Duration = Duration::from_secs(10);
+/// The directories of a server without data. Some packages also create an empty `test`.
 const SYSTEM: [&str; 5] = ["mysql", "performance_schema", "sys", "baton", "lost+found"];
 const TEST: &str = "test";
-/// Of the servers themselves, such as mysql.session and mariadb.sys.
-const OWN_ACCOUNTS: [&str; 2] = ["mysql.", "mariadb."];
-/// Not every server knows each of them.
-const VARIABLES: &str =
-    "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('port', 'event_scheduler', 'bind_address', 'wsrep_on', 'have_ssl')";
-/// A host without its port, and the accounts that are logged in from there.
-const SESSIONS: &str = "SELECT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS place, GROUP_CONCAT(DISTINCT USER) AS accounts \
-    FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() AND HOST <> '' \
-    AND USER NOT IN ('system user', 'event_scheduler', 'unauthenticated user') GROUP BY place";
-const REPLICAS: &str =
-    "SELECT DISTINCT HOST AS host FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
+
+/// The agent's parameters, which say where the server is and how to log in.
+pub(crate) type Parameters = BTreeMap<String, String>;
 
 /// A server that is installed, running or not.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Installed {
     pub(crate) product: Product,
+    pub(crate) parameters: Parameters,
     pub(crate) datadir: String,
-    /// The schemas that somebody made.
+    pub(crate) port: u16,
+    pub(crate) options: Configured,
+    /// Those that come after baton's file, and so override it; none if the server would not read that file.
+    pub(crate) late_options: Option<Configured>,
+    /// Why it would not start with these options.
+    pub(crate) rejection: Option<String>,
+    /// The applications' schemas.
     pub(crate) schemas: Vec<String>,
     pub(crate) bytes: u64,
-    pub(crate) free: u64,
     pub(crate) running: bool,
-    /// Why its administrator cannot log in, while it runs.
+    /// Why no administrator can log in, while it runs.
     pub(crate) refusal: Option<String>,
     /// The server that it replicates from.
     pub(crate) source: Option<String>,
-    /// It has everything from there, and goes on to get it.
+    /// Both replication threads are running.
     pub(crate) is_replica: bool,
-    /// Its data are there, and no others have to come first.
+    /// No copy or rebuild has left its data incomplete.
     pub(crate) is_whole: bool,
-    /// Tables of which a copy would not have the rows.
-    pub(crate) not_copied: Vec<String>,
     /// None: it could not be asked.
     pub(crate) settings: Option<ServerSettings>,
 }
 
-/// What people rely on, besides the data.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ServerSettings {
-    pub(crate) port: u16,
-    pub(crate) runs_events: bool,
-    /// The addresses at which it answers, besides this machine's loopback; none: all, for all that is known.
-    pub(crate) bound: Option<Vec<IpAddr>>,
-    pub(crate) lacks_tls: bool,
-    /// The hosts that are connected, each with its accounts.
-    pub(crate) sessions: BTreeMap<String, String>,
-    /// Galera starts it, and replicates.
-    pub(crate) in_galera: bool,
-    /// The hosts that replicate from it.
-    pub(crate) replicas: Vec<String>,
-    /// Accounts that may log in on this machine only.
-    pub(crate) local_accounts: Vec<String>,
-    #[serde(default)]
-    pub(crate) memory_tables: Vec<String>,
+/// The disk space for a copy of the data, in bytes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Room {
+    pub(crate) free: u64,
+    /// What the current data takes.
+    pub(crate) used: u64,
 }
 
-impl Installed {
-    /// A server that makes itself a certificate lacks TLS only because somebody wants that.
-    pub(crate) fn can_encrypt(&self) -> bool {
-        self.product.certificate_settings().is_some()
-            || !self.settings.as_ref().is_some_and(|settings| settings.lacks_tls)
+fn config_of(parameters: &Parameters) -> Result<Config> {
+    let resource = Resource {
+        id: "db".to_owned(),
+        parameters: parameters.clone(),
+        ..Resource::default()
+    };
+    Ok(config::of(&resource, &clock::host_name(), ASK)?.1)
+}
+
+/// The server of a node that belongs to a cluster with these parameters; none if no server is installed.
+pub(crate) fn look_at_member(parameters: &Parameters) -> Result<Option<Installed>> {
+    look(parameters, &config_of(parameters)?)
+}
+
+/// The server of a node outside a cluster, wherever it keeps its files; none if no server is installed.
+pub(crate) fn look_at_standalone(login: Option<&AdminLogin>) -> Result<Option<Installed>> {
+    let parameters = discover()?;
+    let mut config = config_of(&parameters)?;
+    let is_running = is_running(&parameters)?;
+    let refusal = is_running.then(|| accounts::find_login(&mut config, login));
+    let Some(mut server) = look(&parameters, &config)? else {
+        return Ok(None);
+    };
+    server.late_options = discovery::late_options(&config, server.product)?;
+    if let Some(Err(error)) = refusal {
+        (server.refusal, server.settings) = (Some(error.to_string()), None);
+    }
+    if let Some(settings) = &mut server.settings {
+        settings.tables = survey::risky_tables(&config)?;
+        // Without a login, the options of an installed plugin would look mistyped.
+        server.rejection = options::rejection(&config)?;
+    }
+    Ok(Some(server))
+}
+
+fn look(parameters: &Parameters, config: &Config) -> Result<Option<Installed>> {
+    let Ok(binary) = daemon::binary(config) else {
+        return Ok(None);
+    };
+    let process = match daemon::find(&config.datadir)? {
+        Liveness::Running(process) => Some(process),
+        Liveness::Absent => None,
+    };
+    let mut server = Installed {
+        product: daemon::product(&binary, Deadline::after(ASK))?,
+        parameters: parameters.clone(),
+        datadir: config.datadir.display().to_string(),
+        port: config.replication.port,
+        options: discovery::options(config, process.as_ref())?,
+        late_options: Some(Configured::default()),
+        rejection: None,
+        schemas: schemas(&config.datadir)?,
+        bytes: give::size(&config.datadir),
+        running: process.is_some(),
+        refusal: None,
+        source: None,
+        is_replica: false,
+        is_whole: files::check_whole(&config.datadir).is_ok(),
+        settings: None,
+    };
+    if server.running
+        && let Err(error) = ask(config, &mut server)
+    {
+        server.refusal = Some(error.to_string());
+    }
+    Ok(Some(server))
+}
+
+fn ask(config: &Config, server: &mut Installed) -> Result<()> {
+    if let Some(link) = connect::local(config, ASK)?.observe()?.link {
+        server.is_replica = [link.receiver, link.applier] == [Thread::Running; 2];
+        server.source = Some(link.source);
+    }
+    server.settings = Some(survey::settings(config)?);
+    Ok(())
+}
+
+pub(crate) fn is_running(parameters: &Parameters) -> Result<bool> {
+    Ok(daemon::find(&config_of(parameters)?.datadir)? != Liveness::Absent)
+}
+
+/// The room in this data directory, which may not exist yet.
+pub(crate) fn room(datadir: &Path) -> Room {
+    let free = datadir.ancestors().find_map(|directory| free_space(directory).ok());
+    Room {
+        // An interrupted copy is deleted first.
+        free: free.unwrap_or_default() + give::size(&files::new_data(datadir)),
+        used: give::size(datadir),
     }
 }
 
-/// The server on this node; none: there is no program.
-///
-/// # Errors
-/// When baton does not support it, or its data directory cannot be read.
-pub(crate) fn look(resource: &Resource, own_name: &str) -> Result<Option<Installed>> {
-    let config = config::of(resource, own_name, ASK)?.1;
-    let Ok(binary) = daemon::binary(&config) else {
-        return Ok(None);
-    };
-    let running = daemon::find(&config.datadir)? != Liveness::Absent;
-    let link = running.then(|| link(&config));
-    let (link, refusal) = match link {
-        None => (None, None),
-        Some(Ok(link)) => (link, None),
-        Some(Err(error)) => (None, Some(error.to_string())),
-    };
-    let product = daemon::product(&binary, Deadline::after(ASK))?;
-    let not_copied = match product.family {
-        Family::MariaDb => Vec::new(),
-        Family::MySql => tables::not_crash_safe(&config.datadir),
-    };
-    let works = |link: &Link| [link.receiver, link.applier] == [Thread::Running; 2];
-    Ok(Some(Installed {
-        product,
-        is_whole: files::check_whole(&config.datadir).is_ok(),
-        not_copied: not_copied.iter().map(ToString::to_string).collect(),
-        schemas: schemas(&config.datadir)?,
-        bytes: give::size(&config.datadir),
-        // Half a copy goes first.
-        free: free_space(&config.datadir).unwrap_or_default() + give::size(&files::new_data(&config.datadir)),
-        datadir: config.datadir.display().to_string(),
-        settings: settings(&config).ok().filter(|_| running),
-        running,
-        refusal,
-        is_replica: link.as_ref().is_some_and(works),
-        source: link.map(|link| link.source),
-    }))
+/// The errors with which the server would refuse to start; none if it accepts its options.
+pub(crate) fn rejection(parameters: &Parameters) -> Result<Option<String>> {
+    options::rejection(&config_of(parameters)?)
 }
 
-/// Has no server start on this node before it has its data. They come with `baton rebuild`.
-///
-/// # Errors
-/// When the account of the server cannot write there.
-pub(crate) fn await_data(resource: &Resource, own_name: &str) -> Result<()> {
-    files::run(&config::of(resource, own_name, ASK)?.1, files::AWAIT)
+/// Keeps any server from starting on this node until `baton rebuild` has brought the data.
+pub(crate) fn await_data(parameters: &Parameters) -> Result<()> {
+    files::run(&config_of(parameters)?, files::AWAIT)
 }
 
 /// Reverts [`await_data`].
-pub(crate) fn cancel_await_data(resource: &Resource, own_name: &str) -> Result<()> {
-    files::run(&config::of(resource, own_name, ASK)?.1, files::END)
+pub(crate) fn cancel_await_data(parameters: &Parameters) -> Result<()> {
+    files::run(&config_of(parameters)?, files::END)
 }
 
-/// Whether a server can be started on this node's data: it exists, and no rebuild or setup has left it incomplete.
-///
-/// # Errors
-/// When the resource's parameters are not valid.
-pub(crate) fn has_complete_data(resource: &Resource, own_name: &str) -> Result<bool> {
-    let datadir = config::of(resource, own_name, ASK)?.1.datadir;
-    Ok(datadir.join("mysql").is_dir() && files::check_whole(&datadir).is_ok())
+/// Whether [`await_data`] or an interrupted rebuild has marked the data directory.
+pub(crate) fn is_awaiting_data(parameters: &Parameters) -> Result<bool> {
+    Ok(files::check_whole(&config_of(parameters)?.datadir).is_err())
 }
 
-/// Makes [`CERTIFICATE`], unless it is there. Root owns it, and the server may read it.
-///
-/// # Errors
-/// When it cannot be written.
-pub(crate) fn make_certificate(resource: &Resource, own_name: &str) -> Result<()> {
-    let (path, account) = (
-        Path::new(CERTIFICATE),
-        daemon::account(&config::of(resource, own_name, ASK)?.1)?,
-    );
-    if !path.exists() {
-        replace(path, tls::self_signed(own_name)?.as_bytes())?;
+/// Whether a server can be started on this node's data.
+pub(crate) fn has_complete_data(parameters: &Parameters) -> Result<bool> {
+    Ok(config_of(parameters)?.datadir.join("mysql").is_dir() && !is_awaiting_data(parameters)?)
+}
+
+/// Makes the server use a new certificate for new connections, if it is running.
+pub(crate) fn reload_certificate(parameters: &Parameters) -> Result<()> {
+    if !is_running(parameters)? {
+        return Ok(());
     }
-    lchown(path, None, Some(account.gid))
-        .and_then(|()| std::fs::set_permissions(path, PermissionsExt::from_mode(0o640)))
-        .map_err(|error| Error::file("cannot let the server read", path, error))
+    let mut connection = connect::local_connection(&config_of(parameters)?, ASK)?;
+    let product = dialect::product(&mut connection)?;
+    connection.run("SET SESSION sql_log_bin = 0")?;
+    connection.run(product.reload_certificate())
 }
 
 /// Forgets what this node knows of the cluster that it leaves.
-///
-/// # Errors
-/// When the file cannot be removed.
 pub(crate) fn forget_cluster(resource: &Resource) -> Result<()> {
     store::forget(&resource.id)
-}
-
-/// Makes the accounts that copies need on the server of this node: that of the replicas, with the password in the resource's file,
-/// and the one that backs up.
-///
-/// # Errors
-/// When the server refuses them.
-pub(crate) fn make_accounts(resource: &Resource, own_name: &str) -> Result<()> {
-    let config = config::of(resource, own_name, ASK)?.1;
-    let product = daemon::product(&daemon::binary(&config)?, Deadline::after(ASK))?;
-    let login = config.replication.credentials.login()?;
-    let password = login
-        .password
-        .ok_or_else(|| Error::State("the resource has no replication_password_file".to_owned()))?;
-    let mut connection = connect::local_connection(&config, ASK)?;
-    let replica = product.replica_account(&login.user, &password);
-    let mut statements = replica.into_iter().chain(product.backup_account(&config.user));
-    statements.try_for_each(|statement| connection.run(statement))
-}
-
-fn settings(config: &Config) -> Result<ServerSettings> {
-    let mut connection = connect::local_connection(config, ASK)?;
-    let variables = connection.rows(VARIABLES)?;
-    let variable = |name: &str| {
-        let row = variables.iter().find(|row| row.get(&["Variable_name"]) == Some(name));
-        row.and_then(|row| row.get(&["Value"])).unwrap_or_default()
-    };
-    let replicas = connection.rows(REPLICAS)?;
-    let replicas = replicas.iter().filter_map(|row| row.get(&["host"])?.rsplit_once(':'));
-    let local = connection.rows(
-        "SELECT User AS name FROM mysql.user GROUP BY User HAVING SUM(Host NOT IN ('localhost', '127.0.0.1', '::1')) = 0",
-    )?;
-    let is_persons = |name: &&str| {
-        !["root", "mysql", "debian-sys-maint", "PUBLIC"].contains(name)
-            && !OWN_ACCOUNTS.iter().any(|own| name.starts_with(own))
-    };
-    let local = local.iter().filter_map(|row| row.get(&["name"]).filter(is_persons));
-    let sessions = connection.rows(SESSIONS)?;
-    let session = |row: &Row| Some((row.get(&["place"])?.to_owned(), row.get(&["accounts"])?.to_owned()));
-    Ok(ServerSettings {
-        port: variable("port").parse().unwrap_or_default(),
-        runs_events: variable("event_scheduler") == "ON",
-        bound: bound(variable("bind_address")),
-        lacks_tls: variable("have_ssl") == "DISABLED",
-        sessions: sessions.iter().filter_map(session).collect(),
-        in_galera: variable("wsrep_on") == "ON",
-        replicas: replicas.map(|(host, _)| host.to_owned()).collect(),
-        memory_tables: tables::in_memory(config)
-            .unwrap_or_default()
-            .iter()
-            .map(tables::Table::quoted)
-            .collect(),
-        local_accounts: local.map(str::to_owned).collect(),
-    })
-}
-
-fn bound(bind_address: &str) -> Option<Vec<IpAddr>> {
-    let names = bind_address.split(',').filter(|name| *name != "localhost");
-    let addresses = names.map(|name| name.parse().ok().filter(|ip: &IpAddr| !ip.is_unspecified()));
-    addresses.filter(|ip| !ip.is_some_and(|ip| ip.is_loopback())).collect()
-}
-
-fn link(config: &Config) -> Result<Option<Link>> {
-    Ok(connect::local(config, ASK)?.observe()?.link)
 }
 
 /// Each schema is a directory, and a server that is stopped has them, too.
@@ -265,16 +233,6 @@ fn is_table(file: &std::io::Result<std::fs::DirEntry>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_server_is_open_unless_it_is_certain_that_it_is_not() {
-        assert_eq!(
-            ["", "*", "::", "127.0.0.1,0.0.0.0", "web1"].map(bound),
-            [const { None }; 5]
-        );
-        assert_eq!(bound("localhost"), Some(Vec::new()));
-        assert_eq!(bound("::1,192.0.2.11"), Some(vec![[192, 0, 2, 11].into()]));
-    }
 
     #[test]
     fn what_every_server_has_is_no_data() {

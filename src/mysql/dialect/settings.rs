@@ -1,26 +1,45 @@
-//! What a server needs before a cluster can have it: its settings, and the account of its replicas.
+//! What a server needs before it can join a cluster: its settings, and baton's accounts.
 
 use std::path::Path;
 
 use super::{Family, Product, Version};
-use crate::mysql::config::credentials::Secret;
-use crate::mysql::connection::{Statement, quote};
+use crate::mysql::connection::quote;
 
-/// From here on MariaDB makes itself a certificate.
+/// A node's certificate from the cluster's CA, with its key.
+pub(crate) const CERTIFICATE: &str = "/etc/mysql/baton/server.pem";
+/// From here on, MariaDB enables TLS without being given a certificate.
 const OWN_CERTIFICATE: Version = Version(11, 4, 1);
-/// For older ones, with its key.
-pub(crate) const CERTIFICATE: &str = "/etc/mysql/baton.pem";
+/// From here on, MySQL clones between different patch releases.
+const CLONES_ANY_PATCH: Version = Version(8, 0, 37);
 
-const COMMON: &str = "log_bin = binlog\nsync_binlog = 1\ninnodb_flush_log_at_trx_commit = 1\nbind_address = *\n";
-/// The last one is where copies of data arrive: programs such as `mariadb-upgrade` fail at a schema of that name.
-const MARIADB: &str = "log_slave_updates = ON\ngtid_strict_mode = ON\nbinlog_format = ROW\n\
-                       slave_net_timeout = 4\nignore_db_dirs = .baton\n";
-/// The agent loads the plugins itself. They are named for a server that somebody else starts. The old semi-synchronous plugins
-/// would conflict with them.
-const MYSQL: &str = "gtid_mode = ON\nenforce_gtid_consistency = ON\nlog_replica_updates = ON\n\
-                     replica_preserve_commit_order = ON\nreplica_net_timeout = 4\n\
-                     plugin_load_add = semisync_source.so;semisync_replica.so;mysql_clone.so\n\
-                     loose_rpl_semi_sync_master = OFF\nloose_rpl_semi_sync_slave = OFF\n";
+type Setting = (&'static str, &'static str);
+
+const COMMON: [Setting; 3] = [
+    ("sync_binlog", "1"),
+    ("innodb_flush_log_at_trx_commit", "1"),
+    ("bind_address", "*"),
+];
+const MARIADB: [Setting; 4] = [
+    ("log_slave_updates", "ON"),
+    ("gtid_strict_mode", "ON"),
+    ("binlog_format", "ROW"),
+    // Copies of the data arrive there, and programs such as mariadb-upgrade fail at a schema of that name.
+    ("ignore_db_dirs", ".baton"),
+];
+const MYSQL: [Setting; 7] = [
+    ("gtid_mode", "ON"),
+    ("enforce_gtid_consistency", "ON"),
+    ("log_replica_updates", "ON"),
+    ("replica_preserve_commit_order", "ON"),
+    // The agent loads the plugins itself. They are named here for a server that is started outside the cluster.
+    (
+        "plugin_load_add",
+        "semisync_source.so;semisync_replica.so;mysql_clone.so",
+    ),
+    // The old plugins would conflict with them.
+    ("loose_rpl_semi_sync_master", "OFF"),
+    ("loose_rpl_semi_sync_slave", "OFF"),
+];
 
 impl Product {
     /// The file for settings that are read after those of Debian's packages.
@@ -39,53 +58,109 @@ impl Product {
         }
     }
 
-    /// The same settings as docs/manual-setup.md.
-    pub(crate) fn settings(self, server_id: usize) -> String {
-        let (group, own) = match self.family {
-            Family::MariaDb => ("mariadbd", MARIADB),
-            Family::MySql => ("mysqld", MYSQL),
-        };
-        format!("# Written by `baton setup`.\n[{group}]\nserver_id = {server_id}\n{own}{COMMON}")
+    /// The command-line client.
+    pub(crate) fn client(self) -> &'static str {
+        match self.family {
+            Family::MariaDb => "mariadb",
+            Family::MySql => "mysql",
+        }
     }
 
-    /// The file that names [`CERTIFICATE`], and its text; none: the server makes itself one. It is read early, so that one of the
-    /// administrator's wins.
-    pub(crate) fn certificate_settings(self) -> Option<(&'static str, String)> {
-        let text = format!("# Written by `baton setup`.\n[mariadbd]\nssl_cert = {CERTIFICATE}\n");
-        let lacks_one = self.family == Family::MariaDb && self.version < OWN_CERTIFICATE;
-        lacks_one.then_some(("/etc/mysql/conf.d/00-baton.cnf", text))
+    /// The server's group in an option file.
+    pub(crate) fn option_group(self) -> &'static str {
+        match self.family {
+            Family::MariaDb => "mariadbd",
+            Family::MySql => "mysqld",
+        }
     }
 
-    /// Makes the account with which replicas log in, or gives it this password.
-    pub(crate) fn replica_account(self, user: &str, password: &Secret) -> Vec<Statement> {
-        let account = format!("{}@'%'", quote(user));
-        let identified = |verb: &str| {
-            let form = |shown: &str| format!("{verb} {account} IDENTIFIED BY {shown}");
-            Statement::hiding(form, password.clone())
-        };
-        let privileges = match self.family {
+    /// The settings that have the same value in every cluster.
+    pub(crate) fn required_settings(self) -> Vec<Setting> {
+        match self.family {
+            Family::MariaDb => [&MARIADB[..], &COMMON].concat(),
+            Family::MySql => [&MYSQL[..], &COMMON].concat(),
+        }
+    }
+
+    /// The option for how long a replica waits for its source before it reconnects.
+    pub(crate) fn net_timeout_option(self) -> &'static str {
+        match self.family {
+            Family::MariaDb => "slave_net_timeout",
+            Family::MySql => "replica_net_timeout",
+        }
+    }
+
+    /// Whether the server offers TLS unless it is told not to.
+    pub(crate) fn has_tls_by_default(self) -> bool {
+        self.family == Family::MySql || self.version >= OWN_CERTIFICATE
+    }
+
+    /// Whether a server of this version can take a copy from `donor`.
+    pub(crate) fn can_copy_from(self, donor: Product) -> bool {
+        let series = |product: Product| (product.family, product.version.0, product.version.1);
+        let needs_same_patch = self.family == Family::MySql && self.version.min(donor.version) < CLONES_ANY_PATCH;
+        series(self) == series(donor) && (self.version == donor.version || !needs_same_patch)
+    }
+
+    pub(crate) fn replica_privileges(self) -> &'static str {
+        match self.family {
             Family::MariaDb => "REPLICATION SLAVE, REPLICA MONITOR, PROCESS",
             // The last one is for `baton rebuild`.
             Family::MySql => "REPLICATION SLAVE, REPLICATION CLIENT, CONNECTION_ADMIN, BACKUP_ADMIN",
-        };
-        vec![
-            identified("CREATE USER IF NOT EXISTS"),
-            identified("ALTER USER"),
-            format!("GRANT {privileges} ON *.* TO {account}").into(),
-        ]
+        }
     }
 
-    /// Makes the account with which the server's own account backs it up. MariaDB's packages make it with the data, but not before
-    /// 10.4, and no upgrade does.
-    pub(crate) fn backup_account(self, user: &str) -> Vec<Statement> {
+    /// Creates the account for mariadb-backup. A data directory from before MariaDB 10.4 lacks it, and no upgrade adds it.
+    pub(crate) fn backup_account(self, user: &str) -> Vec<String> {
         let account = format!("{}@localhost", quote(user));
-        let statements = [
-            format!("CREATE USER IF NOT EXISTS {account} IDENTIFIED VIA unix_socket"),
-            format!("GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.* TO {account}"),
-        ];
         match self.family {
-            Family::MariaDb => statements.map(Statement::from).to_vec(),
+            Family::MariaDb => vec![
+                format!("CREATE USER IF NOT EXISTS {account} IDENTIFIED VIA unix_socket"),
+                format!("GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.* TO {account}"),
+            ],
             Family::MySql => Vec::new(),
+        }
+    }
+
+    /// Makes `SHOW CREATE USER` print text that can be run again.
+    pub(crate) fn printable_passwords(self) -> Option<&'static str> {
+        (self.family == Family::MySql).then_some("SET SESSION print_identified_with_as_hex = ON")
+    }
+
+    /// Makes a running server read its certificate again. Needs a session without binary logging.
+    pub(crate) fn reload_certificate(self) -> &'static str {
+        match self.family {
+            Family::MariaDb => "FLUSH LOCAL SSL",
+            Family::MySql => "ALTER INSTANCE RELOAD TLS",
+        }
+    }
+
+    /// Lists the variables that were changed with `SET GLOBAL`, as `name`.
+    pub(crate) fn runtime_changes(self) -> &'static str {
+        match self.family {
+            Family::MariaDb => {
+                "SELECT LOWER(VARIABLE_NAME) AS name FROM information_schema.SYSTEM_VARIABLES \
+                 WHERE GLOBAL_VALUE_ORIGIN = 'SQL' ORDER BY 1"
+            }
+            Family::MySql => {
+                "SELECT VARIABLE_NAME AS name FROM performance_schema.variables_info \
+                 WHERE VARIABLE_SOURCE = 'DYNAMIC' AND SET_USER <> '' \
+                 AND VARIABLE_NAME NOT IN (SELECT VARIABLE_NAME FROM performance_schema.persisted_variables) ORDER BY 1"
+            }
+        }
+    }
+
+    /// Lists the values of `SET PERSIST`, as `Variable_name` and `Value`.
+    pub(crate) fn persisted_variables(self) -> Option<&'static str> {
+        let query = "SELECT VARIABLE_NAME, VARIABLE_VALUE AS Value FROM performance_schema.persisted_variables";
+        (self.family == Family::MySql).then_some(query)
+    }
+
+    /// Lists the connected replicas, with their `Server_id`.
+    pub(crate) fn connected_replicas(self) -> &'static str {
+        match self.family {
+            Family::MariaDb => "SHOW SLAVE HOSTS",
+            Family::MySql => "SHOW REPLICAS",
         }
     }
 }
@@ -94,15 +169,30 @@ impl Product {
 mod tests {
     use super::*;
 
+    fn product(text: &str) -> Product {
+        Product::identify(text).unwrap()
+    }
+
     #[test]
     fn the_settings_are_those_of_the_manual() {
         let manual = include_str!("../../../docs/manual-setup.md");
-        let versions = [(Family::MariaDb, Version(11, 8, 6)), (Family::MySql, Version(9, 7, 4))];
-        for (family, version) in versions {
-            let settings = Product { family, version }.settings(1);
-            for line in settings.lines().skip(1) {
-                assert!(manual.contains(&format!("\n{line}")), "{line}");
+        for version in ["11.8.6-MariaDB", "9.7.4"] {
+            for (name, value) in product(version).required_settings() {
+                assert!(manual.contains(&format!("\n{name} = {value}")), "{name}");
             }
+        }
+    }
+
+    #[test]
+    fn old_mysql_clones_only_within_one_patch_release() {
+        for (recipient, donor, works) in [
+            ("8.0.40", "8.0.37", true),
+            ("8.0.40", "8.0.36", false),
+            ("8.0.33", "8.0.33", true),
+            ("8.4.2", "8.0.40", false),
+            ("10.11.19-MariaDB", "10.11.6-MariaDB", true),
+        ] {
+            assert_eq!(product(recipient).can_copy_from(product(donor)), works, "{donor}");
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::operations::{standby, switchover};
 use crate::output;
 use crate::remote::join;
 use crate::setup::plan::step::Drill;
+use crate::setup::timing::{self, FENCING_DELAY, Timing};
 use crate::sys::deadline::Deadline;
 use crate::sys::signals::SignalGuard;
 
@@ -20,8 +21,13 @@ const BOOT_LIMIT: Duration = Duration::from_secs(900);
 pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
     // Before a node that has joined is fenced.
     join::dismiss_all();
-    if !assume_yes && !output::agrees("Run the drill now?")? {
-        return Ok(Health::Fine);
+    if !assume_yes {
+        output::say("The cluster is running. Before the drill, in another terminal:");
+        drill.advice.iter().for_each(|line| output::say_wrapped("  - ", line));
+        output::say("To run the drill later, rerun this command.");
+        if !output::agrees("Run the drill now?")? {
+            return Ok(Health::Fine);
+        }
     }
     let mut context = pacemaker::context()?;
     let all_online = context.configuration.nodes().iter().all(|node| context.is_ready(node));
@@ -56,10 +62,9 @@ fn fence(context: &mut ClusterContext, node: &str) -> Result<Health> {
             "fencing {node} failed, so a lost node would block failover. Correct --fence, and rerun without --yes: {error}"
         )));
     }
-    output::say(&format!(
-        "{node} was fenced in {}, and is booting.",
-        seconds(began.elapsed())
-    ));
+    let took = began.elapsed();
+    output::say(&format!("{node} was fenced in {}, and is booting.", seconds(took)));
+    adapt_fencing_delay(context, took)?;
     let waiting_for = format!("{node} to boot (power it on, then run: baton unstandby {node})");
     Deadline::after(BOOT_LIMIT).poll(&waiting_for, Duration::from_secs(1), || {
         let status = context.refresh().and_then(|()| context.status());
@@ -69,6 +74,24 @@ fn fence(context: &mut ClusterContext, node: &str) -> Result<Health> {
     })?;
     output::say(&format!("{node} is back after {}.", seconds(began.elapsed())));
     require_success(standby::resume(context, node)?, &format!("baton unstandby {node}"))
+}
+
+/// Only two nodes have a delay. A longer one that an administrator has chosen stays.
+fn adapt_fencing_delay(context: &ClusterContext, took: Duration) -> Result<()> {
+    let Some(current) = context.configuration.option(FENCING_DELAY) else {
+        return Ok(());
+    };
+    let (current, needed) = (
+        current.trim_end_matches('s').parse::<u64>(),
+        timing::fencing_delay(took),
+    );
+    if current.is_ok_and(|current| current < needed || current == Timing::Production.timeouts().fencing_delay) {
+        pacemaker::set_fencing_delay(needed)?;
+        output::say(&format!(
+            "{FENCING_DELAY} is now {needed} s, so that the primary's node wins a fencing race."
+        ));
+    }
+    Ok(())
 }
 
 fn require_success(health: Health, recovery: &str) -> Result<Health> {

@@ -102,6 +102,8 @@ impl Executor<'_> {
                 from,
                 discard_old,
             } => self.rebuild(node, from, *discard_old),
+            Action::Restart { resource } => ClusterContext::find(Some(resource), PATIENT)
+                .and_then(|mut context| standby::restart(&mut context, None, true)),
             Action::AwaitReplicas(nodes) => await_replicas(nodes),
             Action::Drill(drill) => drill::run(drill, self.assume_yes),
         };
@@ -140,7 +142,7 @@ impl Executor<'_> {
             output::say("Fix this error and rerun the command: it resumes from here.");
         } else if self.roll_back() {
             let mut text =
-                "All nodes were rolled back, and the database runs as it did before. Installed packages were kept."
+                "All nodes were rolled back, and the database runs as it did before. Any installed packages were kept."
                     .to_owned();
             if self.plan.steps.iter().any(|step| step.phase == Phase::Permanent) {
                 text = format!(
@@ -173,6 +175,37 @@ impl Executor<'_> {
         }
         true
     }
+}
+
+/// Shows the steps for a running cluster, asks, runs them, and ends with `done`.
+pub(crate) fn confirm_and_run(
+    session: &Session,
+    steps: Vec<Step>,
+    notes: &[String],
+    yes: bool,
+    done: &str,
+) -> Result<Health> {
+    let plan = &Plan {
+        steps,
+        roll_back_first: Vec::new(),
+    };
+    let executor = Executor {
+        session,
+        plan,
+        devices: &[],
+        assume_yes: yes,
+    };
+    executor.print_plan(notes);
+    if !output::confirm("Continue?", yes)? {
+        return Ok(Health::Degraded);
+    }
+    // A rollback must not reach back into an interrupted setup.
+    executor.commit()?;
+    let health = executor.run();
+    if health == Health::Fine {
+        output::say(done);
+    }
+    Ok(health)
 }
 
 /// The first sentence of a step's title.

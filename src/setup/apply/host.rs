@@ -1,9 +1,9 @@
 //! Carries out one change on this node.
 
-use std::os::unix::fs::lchown;
 use std::path::Path;
 use std::time::Duration;
 
+use super::files as written;
 use super::pacemaker;
 use crate::cluster::corosync;
 use crate::error::{Error, Result};
@@ -13,9 +13,9 @@ use crate::operations::standby;
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{apt, firewall, install, interfaces, sbd};
 use crate::setup::facts::node::{corosync_conf, has_complete_data};
-use crate::setup::plan::change::{CIB_DIRECTORY, Change, File, READ_ONLY};
+use crate::setup::plan::change::{CIB_DIRECTORY, Change, READ_ONLY};
 use crate::setup::plan::resources;
-use crate::setup::spec::default_resource;
+use crate::setup::spec::{ACCOUNT_SCRIPT, default_resource};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files, process};
@@ -27,7 +27,11 @@ pub(super) fn apply(change: &Change) -> Result<()> {
     match change {
         Change::InstallBaton => install::install(),
         Change::InstallPackages(packages) => apt::install(packages),
-        Change::WriteFile(file) => write(file),
+        Change::WriteFile(file) => written::write(file).and_then(|()| reload(&file.path)),
+        Change::CopyFile(file) => written::copy(file).and_then(|()| reload(&file.path)),
+        Change::CreateDirectories(directories) => directories.iter().try_for_each(written::create_directory),
+        Change::Link(path, target) => written::link(path, target),
+        Change::AddHost(ip, name) => written::add_host(*ip, name),
         Change::RemoveFile(path) => files::remove(path).and_then(|()| reload(path)),
         Change::Units(verb, units) => verb.apply(units),
         Change::Sync => run(&Command::new("sync")),
@@ -37,11 +41,23 @@ pub(super) fn apply(change: &Change) -> Result<()> {
             let start = start.variable("OCF_RESKEY_ip", &vip.addr().to_string());
             run(&start.variable("OCF_RESKEY_cidr_netmask", &vip.prefix_len().to_string()))
         }
-        Change::CreateCertificate => provision::make_certificate(resource, node),
+        Change::ValidateOptions(parameters) => match provision::rejection(parameters)? {
+            Some(errors) => Err(Error::State(format!(
+                "the server would not start with this configuration: {errors}"
+            ))),
+            None => Ok(()),
+        },
+        Change::ReloadCertificate(parameters) => provision::reload_certificate(parameters),
         Change::Tune => Tuning::look(resource, node)?.write(),
-        Change::CreateAccounts => provision::make_accounts(&pacemaker::context()?.resource, node),
-        Change::AwaitData => provision::await_data(resource, node),
-        Change::CancelAwaitData => provision::cancel_await_data(resource, node),
+        Change::CreateAdmin(parameters, login) => provision::create_admin(parameters, login.as_ref()),
+        Change::DropAdmin(parameters) => provision::drop_admin(parameters),
+        Change::CreateAccounts => provision::create_replication_accounts(&pacemaker::context()?.resource.parameters),
+        Change::WriteAccountScript(host) => {
+            let script = provision::copy_local_accounts(&pacemaker::context()?.resource.parameters, host)?;
+            files::install(Path::new(ACCOUNT_SCRIPT), script.as_bytes(), 0o600)
+        }
+        Change::AwaitData(parameters) => provision::await_data(parameters),
+        Change::CancelAwaitData(parameters) => provision::cancel_await_data(parameters),
         Change::RequireCompleteData if has_complete_data()? => Ok(()),
         Change::RequireCompleteData => Err(Error::State(format!("its data is incomplete: baton rebuild {node}"))),
         Change::AllowStart(unit) if has_complete_data()? => apply(&Change::RemoveFile(systemd::drop_in(unit).into())),
@@ -74,19 +90,6 @@ pub(super) fn apply(change: &Change) -> Result<()> {
 
 fn run(command: &Command) -> Result<()> {
     command.output(Deadline::after(COMMAND_LIMIT)).map(drop)
-}
-
-fn write(
-    File {
-        path,
-        content,
-        mode,
-        group,
-    }: &File,
-) -> Result<()> {
-    files::install(path, content, *mode)?;
-    lchown(path, None, Some(*group)).map_err(|error| Error::file("cannot set the group of", path, error))?;
-    reload(path)
 }
 
 /// Makes a running system pick up a file that was written or removed.

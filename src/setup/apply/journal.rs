@@ -5,15 +5,16 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use super::files::{backup_of, needs_backup};
 use super::{host, pacemaker};
 use crate::error::{Error, Result};
 use crate::mysql::admin::{provision, tuning};
 use crate::output;
 use crate::setup::facts::node::corosync_conf;
-use crate::setup::plan::change::{Change, File};
+use crate::setup::facts::server_files::{File, Owner};
+use crate::setup::plan::change::Change;
 use crate::setup::plan::step::Phase;
-use crate::setup::spec::default_resource;
-use crate::sys::{clock, files};
+use crate::sys::files;
 
 /// Readable only by root, since it holds the previous content of secret files.
 const JOURNAL: &str = "/var/lib/baton/setup/rollback.json";
@@ -37,9 +38,7 @@ pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
 fn apply_reversibly(changes: &[Change]) -> Result<()> {
     let mut journal = read()?;
     for change in changes {
-        let mut undo = undo(change)?;
-        // A file that already has the wanted content needs no undo.
-        undo.retain(|undo| undo != change);
+        let undo = undo(change)?;
         if !undo.is_empty() {
             journal.splice(0..0, undo);
             write(&journal)?;
@@ -67,14 +66,20 @@ pub(crate) fn roll_back() -> Result<()> {
 fn undo(change: &Change) -> Result<Vec<Change>> {
     Ok(match change {
         Change::WriteFile(File { path, .. }) | Change::RemoveFile(path) => vec![restore(path)?],
-        Change::CreateCertificate => vec![restore(Path::new(provision::CERTIFICATE))?],
+        Change::CopyFile(file) if needs_backup(file) => {
+            vec![restore(&file.path)?, Change::RemoveFile(backup_of(&file.path))]
+        }
+        Change::CopyFile(file) => vec![restore(&file.path)?],
+        Change::CreateAdmin(parameters, _) if !provision::has_admin(parameters) => {
+            vec![Change::DropAdmin(parameters.clone())]
+        }
         Change::Tune => vec![restore(Path::new(tuning::FILE))?],
         Change::Units(verb, units) => {
             let changed = units.iter().rev().filter(|unit| verb.would_change(unit));
             changed.map(|unit| Change::units(verb.opposite(), &[unit])).collect()
         }
-        Change::AwaitData if provision::has_complete_data(&default_resource(), &clock::host_name())? => {
-            vec![Change::CancelAwaitData]
+        Change::AwaitData(parameters) if !provision::is_awaiting_data(parameters)? => {
+            vec![Change::CancelAwaitData(parameters.clone())]
         }
         Change::ResetCluster if !corosync_conf()?.is_own() => vec![Change::LeaveCluster],
         Change::Ban(node) if !pacemaker::knows_node(node)? => {
@@ -88,21 +93,28 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
             .collect(),
         Change::StopClone(id) => vec![Change::RestoreClone(id.clone())],
         Change::ReplaceClone(id, _) => vec![Change::StopClone(id.clone())],
-        // Packages stay installed. The other changes only check something, or come after the commit.
+        // Packages, directories and lines in /etc/hosts stay. The other changes only check something, or come after the commit.
         _ => Vec::new(),
     })
 }
 
 fn restore(path: &Path) -> Result<Change> {
+    if let Ok(target) = path.read_link() {
+        return Ok(Change::Link(path.to_owned(), target));
+    }
     let (Some(content), Ok(metadata)) = (files::read(path)?, path.metadata()) else {
         return Ok(Change::RemoveFile(path.to_owned()));
     };
-    let (path, mode, group) = (path.to_owned(), metadata.mode() & 0o777, metadata.gid());
+    let (path, mode, owner) = (
+        path.to_owned(),
+        metadata.mode() & 0o777,
+        Owner::Ids(metadata.uid(), metadata.gid()),
+    );
     Ok(Change::WriteFile(File {
         path,
         content,
         mode,
-        group,
+        owner,
     }))
 }
 

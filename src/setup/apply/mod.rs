@@ -2,6 +2,7 @@
 
 mod drill;
 pub(super) mod executor;
+mod files;
 mod host;
 pub(super) mod journal;
 mod pacemaker;

@@ -15,8 +15,8 @@ use crate::mysql::admin::provision;
 use crate::ocf::env::Env;
 use crate::setup::fence::FenceDevice;
 use crate::setup::plan::change::ADOPTED_RESOURCE;
-use crate::setup::plan::resources::FENCING_DELAY;
 use crate::setup::spec::ban_id;
+use crate::setup::timing::{FENCING_DELAY, Timing};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{files, process};
@@ -145,7 +145,10 @@ pub(super) fn await_promotion() -> Result<()> {
         let own = overview.member(&node);
         if let Some(shortened) = context.start_failure(&node) {
             let failure = own.and_then(|member| member.failure_of(FailedAction::Start));
-            problems = format!(": {}", failure.map_or(shortened, |failure| &failure.reason));
+            problems = match failure.map_or(shortened, |failure| &failure.reason) {
+                "" => String::new(),
+                reason => format!(": {reason}"),
+            };
             return Err(Error::State("the server did not start under Pacemaker".to_owned()));
         }
         let summary = summarize(&context, &overview);
@@ -169,8 +172,7 @@ pub(super) fn delete_resources() -> Result<()> {
     standby(node, &[until_reboot, ["--update", "on"]].concat())?;
     let waiting_for = format!("the server to stop (to start it under Pacemaker again: baton unstandby {node})");
     Deadline::after(SERVER_LIMIT).poll(&waiting_for, INTERVAL, || {
-        let server = provision::look(&context.resource, node)?;
-        Ok(server.is_none_or(|server| !server.running).then_some(()))
+        Ok((!provision::is_running(&context.resource.parameters)?).then_some(()))
     })?;
     delete("/cib/configuration/constraints/*")?;
     delete("/cib/configuration/resources/*")?;
@@ -187,16 +189,23 @@ pub(super) fn resize(nodes: &[String]) -> Result<()> {
         }
     }
     // An administrator may have raised the delay for a slow fence device.
-    let (option, delay) = FENCING_DELAY;
     if nodes.len() != 2 {
-        run("crm_attribute", &["--name", option, "--delete"])?;
-    } else if Configuration::ask(&tools())?.option(option).is_none() {
-        run("crm_attribute", &["--name", option, "--update", delay])?;
+        run("crm_attribute", &["--name", FENCING_DELAY, "--delete"])?;
+    } else if Configuration::ask(&tools())?.option(FENCING_DELAY).is_none() {
+        set_fencing_delay(Timing::Production.timeouts().fencing_delay)?;
     }
     for id in fence_devices(FenceDevice::is_manual)? {
         set_parameter(&id, &[], "pcmk_host_list", &nodes.join(" "))?;
     }
     Ok(())
+}
+
+pub(super) fn set_fencing_delay(seconds: u64) -> Result<()> {
+    run(
+        "crm_attribute",
+        &["--name", FENCING_DELAY, "--update", &format!("{seconds}s")],
+    )
+    .map(drop)
 }
 
 pub(super) fn delete_node(node: &str) -> Result<()> {

@@ -2,3 +2,5 @@
 
 pub(super) mod node;
 pub(super) mod ports;
+
+pub(super) mod server_files;

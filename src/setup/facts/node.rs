@@ -13,23 +13,37 @@ use crate::cluster::corosync::{self, CorosyncConf};
 use crate::context::{self, ClusterContext};
 use crate::error::Result;
 use crate::floating_ip;
-use crate::mysql::admin::provision::{self, Installed, ServerSettings};
+use crate::mysql::admin::provision::{self, AdminLogin, Installed, Room, ServerSettings};
 use crate::platform::firewall::{self, Clients};
 use crate::platform::network_config::{self, AT_BOOT, BY_KEEPALIVED, Place};
 use crate::platform::packages::Packages;
 use crate::platform::sbd::{self, Watchdog};
 use crate::platform::{apt, install, interfaces, systemd};
-use crate::setup::spec::{ban_id, default_resource};
-use crate::sys::deadline::Deadline;
-use crate::sys::{clock, files, process, resolve};
+use crate::setup::names::lookup;
+use crate::setup::spec::ban_id;
+use crate::sys::{clock, files, process};
 
 const LOOKUP_LIMIT: Duration = Duration::from_secs(5);
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Query {
     pub(crate) nodes: Vec<String>,
     pub(crate) vip: IpAddr,
+    pub(crate) second_link: Option<IpNet>,
     pub(crate) fence_agents: Vec<String>,
+    pub(crate) login: Option<AdminLogin>,
+}
+
+impl Query {
+    pub(crate) fn new(nodes: &[String], vip: IpAddr) -> Query {
+        Query {
+            nodes: nodes.to_vec(),
+            vip,
+            second_link: None,
+            fence_agents: Vec::new(),
+            login: None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,7 +51,6 @@ pub(crate) struct NodeFacts {
     /// The name under which the node was reached.
     #[serde(skip)]
     pub(crate) node: String,
-    pub(crate) host_name: String,
     pub(crate) unix_millis: i64,
     /// How far its clock is from that of the node that runs the command.
     #[serde(skip)]
@@ -45,6 +58,10 @@ pub(crate) struct NodeFacts {
     pub(crate) server: Option<Installed>,
     /// Why the installed server cannot be used.
     pub(crate) server_error: Option<String>,
+    /// In the primary's data directory.
+    #[serde(skip)]
+    pub(crate) room: Room,
+    pub(crate) memory_bytes: u64,
     pub(crate) packages: Packages,
     /// The binary that runs this command is the installed one.
     pub(crate) has_same_baton: bool,
@@ -53,6 +70,8 @@ pub(crate) struct NodeFacts {
     pub(crate) peers: BTreeMap<String, IpAddr>,
     /// Its addresses in the family of the virtual IP.
     pub(crate) addresses: Vec<IpNet>,
+    /// Its address in the network of the second link.
+    pub(crate) second_address: Option<IpAddr>,
     /// The lines that configure the virtual IP at boot, and whether setup can remove each.
     pub(crate) static_vip: Vec<(Place, bool)>,
     /// keepalived manages the virtual IP, or would after a reboot.
@@ -88,22 +107,27 @@ impl NodeFacts {
 
 pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     let host_name = clock::host_name();
-    let lookup = |name: &String| {
-        Some(
-            resolve::addresses(name, 0, Deadline::after(LOOKUP_LIMIT))
-                .ok()?
-                .first()?
-                .ip(),
-        )
-    };
+    let lookup = |name: &String| lookup(name).first().copied();
     let mut facts = NodeFacts {
+        memory_bytes: memory_bytes().unwrap_or(u64::MAX),
         packages: apt::query(),
         has_same_baton: install::is_installed()?,
         watchdog: sbd::watchdog(),
         foreign_cluster: corosync_conf()?.foreign_cluster().map(str::to_owned),
         ..NodeFacts::default()
     };
-    match provision::look(&default_resource(), &host_name) {
+    // Removed packages leave a CIB behind, but no corosync.conf.
+    if Path::new(corosync::FILE).exists()
+        && let Some(cib) = context::with_databases(LOOKUP_LIMIT)
+    {
+        facts.in_cluster = true;
+        facts.is_banned = cib.constraints().iter().any(|ban| ban.text("id") == ban_id(&host_name));
+    }
+    let server = match ClusterContext::find(None, LOOKUP_LIMIT) {
+        Ok(context) if facts.in_cluster && !facts.is_banned => provision::look_at_member(&context.resource.parameters),
+        _ => provision::look_at_standalone(query.login.as_ref()),
+    };
+    match server {
         Ok(server) => facts.server = server,
         Err(error) => facts.server_error = Some(error.to_string()),
     }
@@ -118,6 +142,10 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     for (ip, prefix) in floating_ip::present(query.vip)? {
         facts.addresses.extend(IpNet::new(ip, prefix));
     }
+    if let Some(network) = query.second_link {
+        let mut own = floating_ip::present(network.addr())?.into_iter().map(|(ip, _)| ip);
+        facts.second_address = own.find(|ip| network.contains(ip) && *ip != query.vip);
+    }
     for place in network_config::find(query.vip, AT_BOOT) {
         let is_removable = interfaces::edited(query.vip, &place.path).is_some();
         facts.static_vip.push((place, is_removable));
@@ -129,16 +157,19 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     if let Some(settings) = facts.settings() {
         facts.connected_clients = settings.sessions.keys().filter_map(lookup).collect();
     }
-    // Removed packages leave a CIB behind, but no corosync.conf.
-    if Path::new(corosync::FILE).exists()
-        && let Some(cib) = context::with_databases(LOOKUP_LIMIT)
-    {
-        facts.in_cluster = true;
-        facts.is_banned = cib.constraints().iter().any(|ban| ban.text("id") == ban_id(&host_name));
-    }
-    facts.host_name = host_name;
     facts.unix_millis = i64::try_from(clock::unix_millis()).unwrap_or_default();
     Ok(facts)
+}
+
+fn memory_bytes() -> Option<u64> {
+    let text = std::fs::read_to_string("/proc/meminfo").ok()?;
+    let kib: u64 = text
+        .strip_prefix("MemTotal:")?
+        .split_whitespace()
+        .next()?
+        .parse()
+        .ok()?;
+    Some(kib * 1024)
 }
 
 /// This node's corosync.conf; empty if there is none.
@@ -150,9 +181,10 @@ pub(crate) fn corosync_conf() -> Result<CorosyncConf> {
 /// Whether a server may be started on this node's data.
 pub(crate) fn has_complete_data() -> Result<bool> {
     // After an interrupted removal, this node may no longer have a CIB.
-    let context = ClusterContext::find(None, context::PATIENT);
-    let resource = context.map_or_else(|_| default_resource(), |context| context.resource);
-    provision::has_complete_data(&resource, &clock::host_name())
+    match ClusterContext::find(None, context::PATIENT) {
+        Ok(context) => provision::has_complete_data(&context.resource.parameters),
+        Err(_) => provision::has_complete_data(&provision::discover()?),
+    }
 }
 
 /// Whether any host has this address. Nearly every host accepts or refuses a connection to the SSH port, and the kernel reports an

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::corosync::Member;
 use crate::health::problems::Problem;
-use crate::platform::firewall::DATABASE_PORT;
 use crate::setup::spec::ClusterSpec;
 use crate::sys::deadline::Deadline;
 use crate::sys::meeting;
@@ -46,14 +45,20 @@ enum Attempt {
 }
 
 impl PortProbe {
-    pub(crate) fn new(spec: &ClusterSpec, from: &Member, members: &[Member], duration: Duration) -> PortProbe {
+    pub(crate) fn new(
+        spec: &ClusterSpec,
+        from: &Member,
+        members: &[Member],
+        port: u16,
+        duration: Duration,
+    ) -> PortProbe {
         let mut targets = Vec::new();
         for to in members.iter().filter(|to| *to != from) {
             if !spec.mode.is_adoption() {
                 targets.push(SocketAddr::new(to.address, COROSYNC));
             }
             if !spec.is_witness(&from.name) && !spec.is_witness(&to.name) {
-                targets.extend([DATABASE_PORT, meeting::PORT].map(|port| SocketAddr::new(to.address, port)));
+                targets.extend([port, meeting::PORT].map(|port| SocketAddr::new(to.address, port)));
             }
         }
         let own = from.address;

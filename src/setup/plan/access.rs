@@ -9,7 +9,7 @@ use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::ClusterSpec;
 
 /// None: the port stays open to everyone. Current connections are no guide, since some clients connect only at night.
-pub(super) fn firewall(spec: &ClusterSpec, nodes: &[NodeFacts], primary: &NodeFacts) -> Option<Firewall> {
+pub(super) fn firewall(spec: &ClusterSpec, nodes: &[NodeFacts], primary: &NodeFacts, port: u16) -> Option<Firewall> {
     let allows_all = spec.clients.iter().filter(|network| network.prefix_len() == 0).count() > 1;
     let mut clients = match (&spec.clients[..], &primary.allowed_clients) {
         ([], Some(earlier)) => earlier.clone(),
@@ -27,7 +27,7 @@ pub(super) fn firewall(spec: &ClusterSpec, nodes: &[NodeFacts], primary: &NodeFa
         clients.push(vip);
     }
     let nodes = node_addresses(nodes, spec.vip.addr());
-    Some(Firewall { nodes, clients })
+    Some(Firewall { port, nodes, clients })
 }
 
 pub(crate) fn node_addresses(nodes: &[NodeFacts], vip: IpAddr) -> BTreeSet<IpAddr> {
@@ -42,7 +42,7 @@ pub(crate) fn node_addresses(nodes: &[NodeFacts], vip: IpAddr) -> BTreeSet<IpAdd
 
 /// Who can connect given the server's `bind_address`; none if everyone can.
 fn current_clients(primary: &NodeFacts) -> Option<Vec<Clients>> {
-    let bound = primary.settings()?.bound.as_ref()?;
+    let bound = primary.settings()?.bound()?;
     let subnets = primary.addresses.iter().filter(|own| bound.contains(&own.addr()));
     let subnets = subnets.map(|own| Clients::From(own.trunc()));
     Some(subnets.chain(bound.iter().copied().map(Clients::To)).collect())
@@ -65,9 +65,9 @@ pub(super) fn check_clients(firewall: &Firewall, node: &NodeFacts) -> Option<Pro
     ))
 }
 
-pub(crate) fn describe(firewall: Option<&Firewall>) -> String {
+pub(crate) fn describe(firewall: Option<&Firewall>, port: u16) -> String {
     let Some(firewall) = firewall else {
-        return "Port 3306 is open to every network on all database nodes. Use --client to restrict it.".to_owned();
+        return format!("Port {port} is open to every network on all database nodes. Use --client to restrict it.");
     };
     let mut allowed = "the nodes".to_owned();
     for clients in &firewall.clients {
@@ -76,5 +76,5 @@ pub(crate) fn describe(firewall: Option<&Firewall>) -> String {
             Clients::To(ip) => format!(", clients that connect to {ip}"),
         };
     }
-    format!("Port 3306 is open only to {allowed}. Use --client to allow others.")
+    format!("Port {port} is open only to {allowed}. Use --client to allow others.")
 }

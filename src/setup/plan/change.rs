@@ -1,25 +1,27 @@
 //! The changes that a plan can make on a node, and how each is shown. `apply` carries out these same values.
 
 use std::net::IpAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use super::resources;
 use crate::cluster::crm::{self, Object};
-use crate::mysql::admin::{provision, tuning};
+use crate::mysql::admin::provision::{AdminLogin, CERTIFICATE, Parameters};
+use crate::mysql::admin::tuning;
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{apt, install};
 use crate::redact::{REDACTED, is_public};
-use crate::setup::spec::{REPLICATION_USER, ban_id};
+use crate::setup::facts::server_files::{CONFIG_DIRECTORY, Directory, File, Owner};
+use crate::setup::spec::{ACCOUNT_SCRIPT, ADMIN_USER, CA_FILE, REPLICATION_USER, ban_id};
 
 pub(crate) const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 /// The adopted clone's definition. Like the CIB, it may contain a password.
 pub(crate) const ADOPTED_RESOURCE: &str = "/var/lib/baton/before-adoption.xml";
 /// MariaDB and MySQL both read this group.
 pub(crate) const READ_ONLY: &str =
-    "\n# Written by `baton remove --all`: this server is a replica.\n[mysqld]\nread_only = 1\n";
+    "\n# Written by `baton remove --all`: this server is a replica.\n[mysqld]\nread_only = 1\nevent_scheduler = OFF\n";
 
 /// Every change can be repeated. Not `Debug`: some contain secrets.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -27,7 +29,14 @@ pub(crate) enum Change {
     InstallBaton,
     InstallPackages(Vec<String>),
     WriteFile(File),
+    /// Writes a file of the primary's, and keeps the one that it replaces.
+    CopyFile(File),
     RemoveFile(PathBuf),
+    CreateDirectories(Vec<Directory>),
+    /// Makes the first path a symbolic link to the second.
+    Link(PathBuf, PathBuf),
+    /// Adds a line to /etc/hosts.
+    AddHost(IpAddr, String),
     Units(Verb, Vec<String>),
     /// Flushes all file systems, because the drill cuts the power.
     Sync,
@@ -35,13 +44,19 @@ pub(crate) enum Change {
     /// Brings up a virtual IP without Pacemaker.
     AddVip(IpNet),
 
-    CreateCertificate,
+    ValidateOptions(Parameters),
+    ReloadCertificate(Parameters),
     /// Writes the replication defaults that no option file sets.
     Tune,
+    /// Creates the agent's account, as the given administrator or else as one that this node knows.
+    CreateAdmin(Parameters, Option<AdminLogin>),
+    DropAdmin(Parameters),
     CreateAccounts,
+    /// Writes the SQL that gives each local user an account for this host pattern.
+    WriteAccountScript(String),
     /// Marks the data directory so that no server starts on it before the copy has arrived.
-    AwaitData,
-    CancelAwaitData,
+    AwaitData(Parameters),
+    CancelAwaitData(Parameters),
     RequireCompleteData,
     /// Lets this database unit start again, unless the data is incomplete.
     AllowStart(String),
@@ -85,29 +100,32 @@ pub(crate) enum Change {
     RestoreClone(String),
 }
 
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct File {
-    pub(crate) path: PathBuf,
-    pub(crate) content: Vec<u8>,
-    pub(crate) mode: u32,
-    pub(crate) group: u32,
-}
-
 impl Change {
     pub(crate) fn write(path: impl Into<PathBuf>, text: impl Into<Vec<u8>>) -> Change {
-        Change::file(path.into(), text.into(), 0o644)
+        Change::file(path.into(), text.into(), 0o644, Owner::Root)
     }
 
     pub(crate) fn write_secret(path: &str, secret: &[u8]) -> Change {
-        Change::file(path.into(), secret.to_vec(), 0o600)
+        Change::file(path.into(), secret.to_vec(), 0o600, Owner::Root)
     }
 
-    fn file(path: PathBuf, content: Vec<u8>, mode: u32) -> Change {
+    /// `own` includes the key.
+    pub(crate) fn certificates(authority: &str, own: &str) -> Vec<Change> {
+        let path = Path::new(CA_FILE).parent().unwrap_or(Path::new("/")).to_owned();
+        let (mode, owner) = (0o755, Owner::Root);
+        vec![
+            Change::CreateDirectories(vec![Directory { path, mode, owner }]),
+            Change::write(CA_FILE, authority),
+            Change::file(CERTIFICATE.into(), own.into(), 0o640, Owner::ServerGroup),
+        ]
+    }
+
+    fn file(path: PathBuf, content: Vec<u8>, mode: u32, owner: Owner) -> Change {
         Change::WriteFile(File {
             path,
             content,
             mode,
-            group: 0,
+            owner,
         })
     }
 
@@ -120,7 +138,12 @@ impl Change {
         Some(match self {
             Change::InstallPackages(packages) if !packages.is_empty() => format!("install {}", packages.join(", ")),
             Change::Units(Verb::Disable, units) => format!("disable {}", units.join(" and ")),
-            Change::WriteFile(file) if file.path.starts_with("/etc/mysql") => format!("write {}", file.path.display()),
+            Change::WriteFile(file) if file.path.starts_with(CONFIG_DIRECTORY) && file.path != Path::new(CA_FILE) => {
+                format!("write {}", file.path.display())
+            }
+            Change::AddHost(ip, name) => format!("add \"{ip} {name}\" to /etc/hosts"),
+            Change::CreateAdmin(..) => format!("create the user {ADMIN_USER}"),
+            Change::WriteAccountScript(_) => format!("write {ACCOUNT_SCRIPT}"),
             Change::RemoveStaticVip(vip, path) => format!("comment out {vip} in {}", path.display()),
             Change::AddVip(vip) => format!("keep {vip} until the next reboot"),
             Change::CreateAccounts => format!("create the user {REPLICATION_USER}"),
@@ -150,12 +173,21 @@ impl Change {
             Change::RemoveFile(path) => format!("rm -f {}", path.display()),
             Change::Units(verb, units) => format!("systemctl {} {}", verb.name(), units.join(" ")),
             Change::Sync => "sync".to_owned(),
-            Change::CreateCertificate => format!("# {}: a new certificate and key", provision::CERTIFICATE),
+            Change::CopyFile(file) => format!("# {}: as on the primary", file.path.display()),
+            Change::CreateDirectories(directories) => {
+                let paths = directories.iter().map(|directory| directory.path.display().to_string());
+                format!("mkdir -p {}", Vec::from_iter(paths).join(" "))
+            }
+            Change::Link(path, target) => format!("ln -sf {} {}", target.display(), path.display()),
+            Change::AddHost(ip, name) => format!("echo '{ip} {name}' >>/etc/hosts"),
+            Change::ValidateOptions(_) => "# Let the server check its option files.".to_owned(),
+            Change::ReloadCertificate(_) => "# Make the server reload its certificate.".to_owned(),
+            Change::DropAdmin(_) => format!("# DROP USER {ADMIN_USER}@localhost"),
             Change::Tune => format!(
                 "# {}: parallel replication, unless you have configured it",
                 tuning::FILE
             ),
-            Change::AwaitData => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
+            Change::AwaitData(_) => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
             Change::ResetCluster => format!(
                 "# Unless it is a member already:\nsystemctl stop pacemaker.service corosync.service\n\
                  mv {CIB_DIRECTORY} {CIB_DIRECTORY}-$(date +%s)"
@@ -181,11 +213,14 @@ impl Change {
             Change::DeleteNodeResources(node) => format!("# Delete the fence devices and constraints of {node}."),
             Change::DeleteResources => "crm resource stop db-clone && crm --force configure erase".to_owned(),
             Change::AllowStart(unit) => format!("rm -f {}; systemctl daemon-reload", systemd::drop_in(unit)),
-            Change::CancelAwaitData => "rm /var/lib/mysql/.baton/leaving".to_owned(),
+            Change::CancelAwaitData(_) => "rm DATADIR/.baton/leaving".to_owned(),
             Change::RequireCompleteData => "# Check that no rebuild is incomplete.".to_owned(),
             Change::AddVip(vip) => format!("ip address add {vip} dev INTERFACE"),
             Change::MakeReadOnly(path) => with_input(&format!("cat >>{}", path.display()), READ_ONLY),
-            Change::RemoveStaticVip(..) | Change::CreateAccounts => format!("# {}", self.summary().unwrap_or_default()),
+            Change::RemoveStaticVip(..)
+            | Change::CreateAdmin(..)
+            | Change::CreateAccounts
+            | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
 }

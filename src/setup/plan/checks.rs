@@ -22,6 +22,7 @@ pub(super) fn cluster(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Vec<Problem> {
         problems.extend(watchdog(spec, node));
         problems.extend(vip::check_node(spec, node));
         problems.extend(name_resolution(spec, node, nodes));
+        problems.extend(second_link(spec, node, nodes));
     }
     for name in spec.node_ids.keys() {
         if spec.mode.primary().is_some() && !spec.nodes.contains(name) {
@@ -36,16 +37,15 @@ fn host(node: &NodeFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut add =
         |problem: &str, fix: Option<&str>| problems.push(Problem::on(&node.node, problem, fix.map(str::to_owned)));
-    if node.host_name != node.node {
-        let name = &node.host_name;
-        add(
-            &format!("its host name is {name}, which Pacemaker will use: use that name here and in /etc/hosts"),
-            None,
-        );
-    }
     if !node.packages.has("apt") {
         add(
             "setup needs apt. For other distributions, see docs/manual-setup.md",
+            None,
+        );
+    }
+    if let Some(version) = node.packages.old_pacemaker() {
+        add(
+            &format!("it has Pacemaker {version}, but baton needs 2.1.2 or later"),
             None,
         );
     }
@@ -112,14 +112,28 @@ fn watchdog(spec: &ClusterSpec, node: &NodeFacts) -> Option<Problem> {
     Some(Problem::on(&node.node, problem, Some(fix)))
 }
 
+fn second_link(spec: &ClusterSpec, node: &NodeFacts, nodes: &[NodeFacts]) -> Option<Problem> {
+    let network = spec.second_link?;
+    let problem = if node.second_address.is_none() {
+        format!("it has no address in {network}, the network of --second-link")
+    } else if address_of(spec, &node.node, nodes).is_some_and(|ip| network.contains(&ip)) {
+        format!("its name resolves into {network}, so that is the first link: give --second-link another network")
+    } else {
+        return None;
+    };
+    Some(Problem::on(&node.node, problem, Some("ip address".to_owned())))
+}
+
 fn name_resolution(spec: &ClusterSpec, node: &NodeFacts, nodes: &[NodeFacts]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for peer in nodes.iter().filter(|peer| peer.node != node.node) {
         let name = &peer.node;
-        let address = address_of(name, nodes).or_else(|| vip::neighbour(spec, peer));
+        let address = address_of(spec, name, nodes).or_else(|| vip::neighbour(spec, peer));
         let address = address.map_or("ADDRESS".to_owned(), |address| address.to_string());
         let append = format!("echo '{address} {name}' >>/etc/hosts");
         let (problem, fix) = match node.peers.get(name) {
+            // The plan adds it.
+            None if spec.addresses.contains_key(name) => continue,
             None => (format!("cannot resolve the host name {name}"), append),
             // The wrong line would still take precedence over an appended one.
             Some(ip) if ip.is_loopback() => (
@@ -134,9 +148,10 @@ fn name_resolution(spec: &ClusterSpec, node: &NodeFacts, nodes: &[NodeFacts]) ->
 }
 
 /// The address at which the other nodes reach this one.
-pub(super) fn address_of(name: &str, nodes: &[NodeFacts]) -> Option<IpAddr> {
+pub(super) fn address_of(spec: &ClusterSpec, name: &str, nodes: &[NodeFacts]) -> Option<IpAddr> {
     let others = nodes.iter().filter(|node| node.node != name);
     others
         .filter_map(|node| node.peers.get(name).copied())
         .find(|ip| !ip.is_loopback())
+        .or(spec.addresses.get(name).copied())
 }

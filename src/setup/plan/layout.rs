@@ -1,12 +1,15 @@
 //! Decides each node's part: which one is the primary, which get a copy, and under which IDs and addresses they are members.
 
+use std::collections::BTreeMap;
+
+use super::settings::{self, Settings, Tls};
 use super::{access, checks, servers, source, vip};
 use crate::cluster::corosync::Member;
 use crate::health::problems::Problem;
 use crate::mysql::admin::provision::Installed;
 use crate::platform::firewall::Firewall;
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::ClusterSpec;
+use crate::setup::spec::{CA_FILE, ClusterSpec};
 
 #[derive(Debug)]
 pub(crate) struct Layout<'a> {
@@ -20,6 +23,10 @@ pub(crate) struct Layout<'a> {
     /// The nodes that get a copy of the primary's data.
     pub(crate) recipients: Vec<&'a NodeFacts>,
     pub(crate) firewall: Option<Firewall>,
+    pub(crate) tls: Tls,
+    /// What a new cluster requires of every server.
+    pub(super) settings: Settings,
+    pub(super) server_ids: BTreeMap<String, u32>,
 }
 
 impl<'a> Layout<'a> {
@@ -45,7 +52,19 @@ impl<'a> Layout<'a> {
         let needs_copy = |node: &&NodeFacts| node.node != primary.node && !has_cluster_data(spec, node);
         let recipients: Vec<&NodeFacts> = database_nodes.iter().filter(needs_copy).collect();
         let members = members(spec, nodes);
-        let firewall = access::firewall(spec, nodes, primary);
+        let firewall = access::firewall(spec, nodes, primary, server.port);
+        let tls = match server.parameters.get("replication_ssl_ca") {
+            _ if spec.mode.primary().is_none() => Tls::of(server),
+            Some(file) if file == CA_FILE => Tls::ClusterCa,
+            _ => Tls::OwnCertificate,
+        };
+        let settings = settings::required(server, tls, spec.timing);
+        let mut keeping = Vec::from_iter(database_nodes.iter().filter(|node| !needs_copy(node)));
+        keeping.sort_by_key(|node| node.node != primary.node);
+        let server_ids = settings::server_ids(&keeping, &recipients);
+        for node in [primary].iter().chain(&recipients).filter(|node| !node.in_cluster) {
+            problems.extend(servers::check_options(node, &settings));
+        }
         problems.extend(servers::check_source(spec, database_nodes, primary, server));
         problems.extend(servers::check_copies(spec, &recipients, primary, server));
         if spec.mode.primary().is_none() || vip_in_use {
@@ -69,6 +88,9 @@ impl<'a> Layout<'a> {
             server,
             recipients,
             firewall,
+            tls,
+            settings,
+            server_ids,
         })
     }
 
@@ -79,11 +101,6 @@ impl<'a> Layout<'a> {
     /// Whether a node already does its job in a running cluster, so that its settings and its server are left alone.
     pub(crate) fn is_in_service(&self, node: &str) -> bool {
         self.spec.mode.primary().is_some() && self.spec.is_member(node) && !self.gets_copy(node)
-    }
-
-    pub(crate) fn encrypts_replication(&self) -> bool {
-        let nodes = self.nodes.iter().filter(|node| !self.spec.is_witness(&node.node));
-        nodes.flat_map(|node| &node.server).all(Installed::can_encrypt)
     }
 }
 
@@ -98,12 +115,22 @@ fn has_cluster_data(spec: &ClusterSpec, node: &NodeFacts) -> bool {
 fn members(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Vec<Member> {
     let mut highest = spec.node_ids.values().copied().max().unwrap_or(0);
     let mut members = Vec::new();
-    for name in &spec.nodes {
+    for NodeFacts {
+        node: name,
+        second_address,
+        ..
+    } in nodes
+    {
         let id = spec.node_ids.get(name).copied().unwrap_or(highest + 1);
         highest = highest.max(id);
-        if let Some(address) = checks::address_of(name, nodes) {
+        if let Some(address) = checks::address_of(spec, name, nodes) {
             let name = name.clone();
-            members.push(Member { id, name, address });
+            members.push(Member {
+                id,
+                name,
+                address,
+                second_address: *second_address,
+            });
         }
     }
     members

@@ -3,16 +3,20 @@
 pub(super) mod access;
 pub(super) mod change;
 pub(super) mod checks;
+pub(super) mod files;
 pub(super) mod layout;
 pub(super) mod removal;
 pub(super) mod resources;
 mod servers;
+pub(super) mod settings;
 pub(super) mod source;
 pub(super) mod step;
 pub(super) mod steps;
 mod vip;
 pub(super) mod warnings;
 
+#[cfg(test)]
+mod settings_tests;
 #[cfg(test)]
 mod steps_tests;
 #[cfg(test)]

@@ -9,7 +9,7 @@ use crate::cluster::corosync::{self, CorosyncConf};
 use crate::mysql::admin::provision::Product;
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::systemd::Verb;
-use crate::setup::spec::PASSWORD_FILE;
+use crate::setup::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, PASSWORD_FILE};
 
 /// The cluster as it is before the removal.
 pub(crate) struct Removal<'a> {
@@ -18,6 +18,7 @@ pub(crate) struct Removal<'a> {
     pub(crate) resource: &'a str,
     pub(crate) conf: CorosyncConf,
     pub(crate) product: Product,
+    pub(crate) port: u16,
     pub(crate) database_nodes: Vec<String>,
 }
 
@@ -37,7 +38,8 @@ impl Removal<'_> {
                     resource,
                 },
             ));
-            let title = format!("Stop Corosync and Pacemaker on {node}, and delete its cluster key and password file");
+            let title =
+                format!("Stop Corosync and Pacemaker on {node}, and delete its cluster keys and password files");
             steps.push(Step::on(
                 title,
                 Phase::Removal,
@@ -142,5 +144,15 @@ impl Removal<'_> {
 }
 
 fn leave() -> Vec<Change> {
-    vec![Change::LeaveCluster, Change::RemoveFile(PASSWORD_FILE.into())]
+    let mut changes = vec![Change::LeaveCluster];
+    changes.extend(
+        [
+            PASSWORD_FILE,
+            ADMIN_PASSWORD_FILE,
+            CA_KEY_FILE,
+            corosync::BOOT_DELAY_FILE,
+        ]
+        .map(|file| Change::RemoveFile(file.into())),
+    );
+    changes
 }

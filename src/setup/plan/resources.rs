@@ -1,42 +1,65 @@
-//! The Pacemaker configuration that setup creates. A test keeps it equal to `crm-examples/`, whose comments give the reasons.
+//! The Pacemaker configuration that setup creates. A test keeps its fast profile equal to `crm-examples/`, whose comments give the reasons.
 
 use ipnet::IpNet;
 
 use super::layout::Layout;
+use super::settings::Tls;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::{Object, Operation, Pairs, pairs};
-use crate::platform::sbd;
+use crate::mysql::admin::provision::Parameters;
 use crate::setup::fence::FenceDevice;
-use crate::setup::spec::{Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, VIP_RESOURCE, ban_id, default_resource};
-
-/// When two nodes lose contact, this delay lets the primary's node win the fencing race.
-pub(crate) const FENCING_DELAY: (&str, &str) = ("priority-fencing-delay", "3s");
+use crate::setup::spec::{
+    ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, VIP_RESOURCE, ban_id,
+    default_resource,
+};
+use crate::setup::timing::{FENCING_DELAY, Timing};
 
 impl Layout<'_> {
+    /// The agent's parameters for this server and for baton's accounts in it.
+    pub(crate) fn parameters(&self) -> Parameters {
+        let mut parameters = self.server.parameters.clone();
+        if self.spec.mode.primary().is_some() {
+            return parameters;
+        }
+        parameters.extend(pairs(&[
+            ("admin_user", ADMIN_USER),
+            ("admin_password_file", ADMIN_PASSWORD_FILE),
+        ]));
+        parameters.extend(pairs(match self.tls {
+            Tls::ClusterCa => &[("replication_ssl", "true"), ("replication_ssl_ca", CA_FILE)],
+            // All nodes get the primary's certificate, which does not name them.
+            Tls::OwnCertificate => &[("replication_ssl", "true"), ("replication_ssl_verify", "false")],
+            Tls::Disabled => &[],
+        }));
+        if self
+            .primary
+            .settings()
+            .is_some_and(|settings| settings.is_on("event_scheduler"))
+        {
+            parameters.extend(pairs(&[("event_scheduler", "true")]));
+        }
+        parameters
+    }
+
     /// What the cutover loads; empty if it is in the past.
     pub(super) fn database_resources(&self) -> Vec<Object> {
-        let (spec, mut params) = (self.spec, Pairs::new());
-        if self.encrypts_replication() {
-            // Each server has a self-signed certificate, which no replica could verify.
-            params = pairs(&[("replication_ssl", "true"), ("replication_ssl_verify", "false")]);
-        }
-        if self.primary.settings().is_some_and(|settings| settings.runs_events) {
-            params.extend(pairs(&[("event_scheduler", "true")]));
-        }
+        let (spec, params) = (self.spec, Pairs::from_iter(self.parameters()));
         let (nodes, instances) = (spec.nodes.len(), spec.database_nodes().len());
         match &spec.mode {
             Mode::Create => {
                 let properties = if spec.uses_sbd() {
-                    sbd_properties()
+                    sbd_properties(spec.timing)
                 } else {
                     Pairs::new()
                 };
-                let mut objects = database(&default_resource(), nodes, instances, params);
-                objects.extend(base(spec.vip, nodes, properties));
+                let mut objects = database(&default_resource(), nodes, instances, params, spec.timing);
+                objects.extend(base(spec.vip, nodes, properties, spec.timing));
                 objects.extend(spec.witness.as_deref().map(ban));
                 objects
             }
-            Mode::Adopt { resource, kept } => database(resource, nodes, instances, [params, kept.clone()].concat()),
+            Mode::Adopt { resource, kept } => {
+                database(resource, nodes, instances, [params, kept.clone()].concat(), spec.timing)
+            }
             _ => Vec::new(),
         }
     }
@@ -54,7 +77,7 @@ impl Layout<'_> {
         }
         if let Mode::Reconfigure { old_vip, .. } = &spec.mode {
             objects.extend(old_vip.is_some().then(|| vip(spec.vip)));
-            objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(sbd_properties())));
+            objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(sbd_properties(spec.timing))));
         }
         objects
     }
@@ -71,26 +94,31 @@ fn operation(name: &str, interval: u32, timeout: u32, options: &[(&str, &str)]) 
 }
 
 /// The database primitive and its clone, under the IDs of `resource`. `nodes` includes a witness.
-pub(super) fn database(resource: &Resource, nodes: usize, instances: usize, extra: Pairs) -> Vec<Object> {
-    let demote = ("on-fail", "demote");
+pub(super) fn database(
+    resource: &Resource,
+    nodes: usize,
+    instances: usize,
+    extra: Pairs,
+    timing: Timing,
+) -> Vec<Object> {
+    let (demote, timeouts) = (("on-fail", "demote"), timing.timeouts());
     let params = pairs(&[
         ("replication_user", REPLICATION_USER),
         ("replication_password_file", PASSWORD_FILE),
-        ("hang_timeout", "2s"),
     ]);
     let primitive = Object::Primitive {
         id: resource.id.clone(),
         agent: "ocf:baton:mysql".to_owned(),
-        params: [params, extra].concat(),
+        params: [params, pairs(timeouts.agent), extra].concat(),
         meta: Vec::new(),
         operations: vec![
             operation("start", 0, 300, &[]),
             operation("stop", 0, 120, &[]),
             operation("promote", 0, 180, &[demote]),
-            operation("demote", 0, 30, &[]),
-            operation("notify", 0, 30, &[]),
-            operation("monitor", 1, 10, &[("role", "Promoted"), demote]),
-            operation("monitor", 2, 10, &[("role", "Unpromoted")]),
+            operation("demote", 0, timeouts.demote, &[]),
+            operation("notify", 0, timeouts.demote, &[]),
+            operation("monitor", 1, timeouts.monitor, &[("role", "Promoted"), demote]),
+            operation("monitor", 2, timeouts.monitor, &[("role", "Unpromoted")]),
         ],
     };
     let mut meta = pairs(&[
@@ -135,7 +163,7 @@ fn vip(vip: IpNet) -> Object {
 }
 
 /// Everything in a new cluster except the database and the fence devices.
-pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs) -> Vec<Object> {
+pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs, timing: Timing) -> Vec<Object> {
     let mut properties = pairs(&[
         ("no-quorum-policy", "stop"),
         ("node-health-strategy", "custom"),
@@ -143,7 +171,10 @@ pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs) -> Vec
         ("cluster-recheck-interval", "5min"),
     ]);
     if nodes == 2 {
-        properties.extend(pairs(&[FENCING_DELAY]));
+        properties.push((
+            FENCING_DELAY.to_owned(),
+            format!("{}s", timing.timeouts().fencing_delay),
+        ));
     }
     let (resource, clone) = (VIP_RESOURCE.to_owned(), default_resource().top);
     vec![
@@ -155,8 +186,8 @@ pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs) -> Vec
     ]
 }
 
-fn sbd_properties() -> Pairs {
-    pairs(&[("stonith-watchdog-timeout", sbd::FENCING_TIMEOUT)])
+fn sbd_properties(timing: Timing) -> Pairs {
+    pairs(&[("stonith-watchdog-timeout", &timing.watchdog_fencing())])
 }
 
 pub(crate) fn ban(node: &str) -> Object {

@@ -1,10 +1,11 @@
 //! Preflight checks of the database servers: whether the primary's data can be copied to the others.
 
+use super::settings::Settings;
 use super::source::follows;
 use crate::health::problems::Problem;
-use crate::mysql::admin::provision::{Family, Installed, Product};
-use crate::platform::firewall::DATABASE_PORT;
+use crate::mysql::admin::provision::{Family, Installed, Product, Room};
 use crate::setup::facts::node::NodeFacts;
+use crate::setup::secrets::PASSWORD_LENGTH;
 use crate::setup::spec::ClusterSpec;
 
 pub(super) const MB: u64 = 1_000_000;
@@ -18,10 +19,7 @@ pub(super) fn check_source(
     let mut problems = Vec::new();
     // Only a running server shows which data is in use.
     if !server.running && spec.mode.primary().is_none() {
-        let problem = format!(
-            "no server is running on {}: start it. For another data directory, see docs/manual-setup.md",
-            server.datadir
-        );
+        let problem = format!("no server is running on {}: start it", server.datadir);
         problems.push(Problem::on(
             &primary.node,
             problem,
@@ -52,19 +50,29 @@ pub(super) fn check_copies(
         return problems;
     }
     if let Some(error) = &server.refusal {
-        let problem = format!("root must be able to log in through the socket without a password: {error}");
-        problems.push(Problem::on(&primary.node, problem, None));
+        let problem = match primary.in_cluster {
+            true => format!("the agent's account cannot log in to its database: {error}"),
+            false => format!(
+                "cannot log in to its database as an administrator: {error}. Rerun without --yes to be asked, or give a file \
+                 with the lines [client], user=NAME and password=PASSWORD:"
+            ),
+        };
+        let fix = if primary.in_cluster {
+            "baton doctor"
+        } else {
+            "baton setup ... --defaults-file FILE"
+        };
+        problems.push(Problem::on(&primary.node, problem, Some(fix.to_owned())));
     }
-    if !server.not_copied.is_empty() {
+    if let (Family::MySql, Some(settings)) = (server.product.family, &server.settings)
+        && let tables @ [first, ..] = &settings.tables.not_crash_safe[..]
+    {
         let problem = format!(
             "MySQL's clone copies only InnoDB tables, and would skip {}",
-            server.not_copied.join(", ")
+            some_of(tables)
         );
-        problems.push(Problem::on(
-            &primary.node,
-            problem,
-            Some("ALTER TABLE ... ENGINE=InnoDB".to_owned()),
-        ));
+        let fix = format!("ALTER TABLE {first} ENGINE=InnoDB");
+        problems.push(Problem::on(&primary.node, problem, Some(fix)));
     }
     problems.extend(unsupported_settings(primary));
     for recipient in recipients {
@@ -75,22 +83,99 @@ pub(super) fn check_copies(
     problems
 }
 
+/// The first few of a list that may be very long.
+pub(super) fn some_of(names: &[String]) -> String {
+    const SHOWN: usize = 5;
+    match names.len().saturating_sub(SHOWN) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names[..SHOWN].join(", ")),
+    }
+}
+
 fn unsupported_settings(node: &NodeFacts) -> Option<Problem> {
     let settings = node.settings()?;
-    if settings.in_galera {
+    let lengths = [
+        "validate_password.length",
+        "validate_password_length",
+        "simple_password_check_minimal_length",
+    ];
+    let too_long = lengths
+        .iter()
+        .find(|name| settings.number(name) > PASSWORD_LENGTH as u64);
+    let (problem, option) = if settings.is_on("wsrep_on") {
         let problem =
             "its server is part of a Galera cluster: shut that cluster down, and remove wsrep_on from the option files";
-        return Some(Problem::on(
-            &node.node,
-            problem,
-            Some("grep -rn wsrep /etc/mysql".to_owned()),
-        ));
+        (problem.to_owned(), "wsrep")
+    } else if settings.is_on("skip_networking") {
+        let problem =
+            "replication needs TCP: replace skip_networking with bind_address = 127.0.0.1, and restart the server";
+        (problem.to_owned(), "skip.networking")
+    } else {
+        let name = too_long?;
+        (
+            format!("{name} is over {PASSWORD_LENGTH}, the length of baton's passwords: lower it"),
+            "password",
+        )
+    };
+    Some(Problem::on(
+        &node.node,
+        problem,
+        Some(format!("grep -rn {option} /etc/mysql")),
+    ))
+}
+
+/// Whether a standalone server would start, and with the required settings.
+pub(super) fn check_options(node: &NodeFacts, required: &Settings) -> Vec<Problem> {
+    let (Some(server), mut problems) = (&node.server, Vec::new()) else {
+        return Vec::new();
+    };
+    let mut add = |problem: String, fix: Option<String>| problems.push(Problem::on(&node.node, problem, fix));
+    if let Some(errors) = &server.rejection {
+        add(
+            format!("its server would not start again with its option files: {errors}"),
+            None,
+        );
     }
-    let problem = format!(
-        "its server listens on port {}, but setup needs {DATABASE_PORT}: remove port or skip_networking from the option files",
-        settings.port
-    );
-    (settings.port != DATABASE_PORT).then(|| Problem::on(&node.node, problem, None))
+    let directory = server
+        .product
+        .settings_file()
+        .parent()
+        .unwrap_or("/".as_ref())
+        .display();
+    let Some(late) = &server.late_options else {
+        let fix = format!("mkdir -p {directory} && echo '!includedir {directory}' >>/etc/mysql/my.cnf");
+        add(
+            format!("its server does not read {directory}, where baton's settings go"),
+            Some(fix),
+        );
+        return problems;
+    };
+    // The option files are copied, so no value of server_id is right for all nodes.
+    let per_node = ("server_id".to_owned(), "unique".to_owned());
+    let mut overriding = Vec::new();
+    for (name, value) in required.iter().chain([&per_node]) {
+        overriding.extend(late.contradicts(name, value));
+        let persisted = server
+            .settings
+            .as_ref()
+            .and_then(|settings| settings.persisted.get(name));
+        if persisted.is_some_and(|persisted| persisted != value) && name != "server_id" {
+            let fix = format!("mysql --execute 'RESET PERSIST {name}'");
+            add(
+                format!("a persisted value of {name} would override the required {value}"),
+                Some(fix),
+            );
+        }
+    }
+    if !overriding.is_empty() {
+        let problem = format!(
+            "these options come after baton's settings, and would override them: {}. Move them from the end of my.cnf, or \
+             from the command line, to {directory}/60-local.cnf",
+            overriding.join("; ")
+        );
+        add(problem, None);
+    }
+    problems
 }
 
 fn version(node: &NodeFacts, primary: &str, wanted: Product) -> Option<Problem> {
@@ -102,17 +187,17 @@ fn version(node: &NodeFacts, primary: &str, wanted: Product) -> Option<Problem> 
             return Some(Problem::on(&node.node, problem, Some("apt-get update".to_owned())));
         }
     };
-    let series = |product: Product| (product.family, product.version.0, product.version.1);
-    let problem = format!("{has} {product}, but {primary} runs {wanted}: all nodes need the same release series");
-    (series(product) != series(wanted)).then(|| Problem::on(&node.node, problem, None))
+    let problem = format!(
+        "{has} {product}, but {primary} runs {wanted}: all nodes need the same release series, and before MySQL 8.0.37 the \
+         same patch release"
+    );
+    (!product.can_copy_from(wanted)).then(|| Problem::on(&node.node, problem, None))
 }
 
 fn disk_space(spec: &ClusterSpec, node: &NodeFacts, source: &Installed) -> Option<Problem> {
-    let Installed {
-        datadir, free, bytes, ..
-    } = node.server.as_ref()?;
+    let (datadir, Room { free, used: bytes }) = (&source.datadir, node.room);
     let needed = source.bytes + source.bytes / 10;
-    let available = free + if spec.discard_old { *bytes } else { 0 };
+    let available = free + if spec.discard_old { bytes } else { 0 };
     if available >= needed {
         return None;
     }

@@ -7,7 +7,7 @@ use crate::mysql::admin::provision::Installed;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::ClusterSpec;
 
-pub(super) fn choose<'a>(
+pub(crate) fn choose<'a>(
     spec: &ClusterSpec,
     nodes: &'a [NodeFacts],
 ) -> Result<(&'a NodeFacts, &'a Installed), Problem> {

@@ -12,6 +12,8 @@ pub(crate) struct Step {
     pub(crate) title: String,
     pub(crate) phase: Phase,
     pub(crate) action: Action,
+    /// What the confirmation shows besides the changes.
+    pub(crate) remarks: Vec<String>,
 }
 
 /// What happens to a step when it, or a later one, fails.
@@ -46,6 +48,10 @@ pub(crate) enum Action {
     },
     /// Waits until these nodes are semi-synchronous replicas.
     AwaitReplicas(Vec<String>),
+    /// A rolling restart.
+    Restart {
+        resource: String,
+    },
     Drill(Drill),
 }
 
@@ -54,12 +60,19 @@ pub(crate) struct Drill {
     pub(crate) primary: String,
     pub(crate) replica: String,
     pub(crate) fences: bool,
+    /// What the administrator should do first.
+    pub(crate) advice: Vec<String>,
 }
 
 impl Step {
     pub(crate) fn new(title: impl Into<String>, phase: Phase, action: Action) -> Step {
         let title = title.into();
-        Step { title, phase, action }
+        Step {
+            title,
+            phase,
+            action,
+            remarks: Vec::new(),
+        }
     }
 
     /// A step for all of these nodes that have any changes; none if no node has.
@@ -93,6 +106,7 @@ impl Step {
         lines
             .iter()
             .map(|(names, summary)| format!("{names}: {summary}"))
+            .chain(self.remarks.clone())
             .collect()
     }
 
@@ -115,11 +129,13 @@ impl Step {
                 let flag = if *discard_old { " --discard-old" } else { "" };
                 lines.push(format!("baton rebuild {node} --from {from}{flag}"));
             }
+            Action::Restart { .. } => lines.push("baton restart".to_owned()),
             Action::AwaitReplicas(_) => lines.push("baton status --watch".to_owned()),
             Action::Drill(Drill {
                 primary,
                 replica,
                 fences,
+                ..
             }) => {
                 if *fences {
                     lines.extend(

@@ -4,21 +4,16 @@
 //! gone again before it restarts.
 
 use super::change::Change;
+use super::files::SharedFiles;
 use super::layout::Layout;
 use super::servers::MB;
 use super::step::{Action, Drill, Phase, Plan, Step};
-use crate::cluster::corosync;
+use super::warnings;
+use crate::cluster::corosync::{self, Member};
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{firewall, packages, sbd};
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::{Mode, PASSWORD_FILE};
-
-/// The files that are the same on all nodes.
-pub(crate) struct SharedFiles {
-    /// Corosync's configuration and key; none if the cluster is adopted.
-    pub(crate) corosync: Option<(String, Vec<u8>)>,
-    pub(crate) password: Vec<u8>,
-}
+use crate::setup::spec::Mode;
 
 impl Layout<'_> {
     /// `local` is the node that runs the command.
@@ -38,7 +33,15 @@ impl Layout<'_> {
         let mut steps = Vec::from_iter(each("Install packages", Phase::Preparation, self.nodes, |node| {
             self.install(node, files)
         }));
-        if is_running {
+        if !is_running {
+            let create = Change::CreateAdmin(self.parameters(), files.login.clone());
+            steps.push(Step::on(
+                "Create the agent's database user",
+                Phase::Preparation,
+                primary,
+                vec![create],
+            ));
+        } else {
             let mut changes = vec![validate.clone()];
             if !spec.mode.is_adoption() {
                 // Otherwise Pacemaker would take a joining node's own server for an instance of the clone.
@@ -72,7 +75,7 @@ impl Layout<'_> {
             Phase::Preparation,
             [(local.to_owned(), changes)],
         ));
-        steps.extend(self.take_over(local));
+        steps.extend(self.take_over(local, files));
         steps.extend(self.copy_data());
         let roll_back_first = if is_running { names(&new) } else { vec![primary.clone()] };
         Plan { steps, roll_back_first }
@@ -93,11 +96,23 @@ impl Layout<'_> {
                 missing.push(package.to_owned());
             }
         }
-        let mut changes = vec![
-            Change::InstallBaton,
-            Change::InstallPackages(missing),
-            Change::write_secret(PASSWORD_FILE, &files.password),
-        ];
+        if self.gets_copy(&node.node) {
+            missing.extend(files.server.packages.clone());
+        }
+        let mut changes = vec![Change::InstallBaton, Change::InstallPackages(missing)];
+        for Member { name, address, .. } in self
+            .members
+            .iter()
+            .filter(|member| !node.peers.contains_key(&member.name))
+        {
+            changes.push(Change::AddHost(*address, name.clone()));
+        }
+        changes.extend(
+            files
+                .secrets
+                .iter()
+                .map(|(path, secret)| Change::write_secret(path, secret)),
+        );
         if let Some(firewall) = firewall {
             changes.push(Change::write(firewall::RULES, firewall.rules()));
             changes.push(Change::write(
@@ -114,11 +129,15 @@ impl Layout<'_> {
         if let Some((conf, key)) = &files.corosync {
             changes.push(Change::ResetCluster);
             changes.push(Change::write_secret(corosync::KEY_FILE, key));
-            changes.push(Change::write(corosync::FILE, conf.as_str()));
+            changes.push(Change::write(corosync::FILE, conf.text()));
+            changes.push(Change::write(corosync::BOOT_DELAY_FILE, conf.boot_delay()));
         }
         // SBD can only start together with Corosync.
         if self.spec.uses_sbd() && node.watchdog != sbd::Watchdog::Armed {
-            changes.push(Change::write(sbd::SETTINGS_FILE, sbd::SETTINGS));
+            changes.push(Change::write(
+                sbd::SETTINGS_FILE,
+                sbd::settings(self.spec.timing.timeouts().watchdog),
+            ));
             changes.push(Change::write(systemd::drop_in(sbd::UNIT), sbd::LOAD_SOFTDOG));
             changes.push(Change::units(Verb::Stop, &systemd::CLUSTER[..2]));
             changes.push(Change::units(Verb::Enable, &[sbd::UNIT]));
@@ -128,21 +147,27 @@ impl Layout<'_> {
     }
 
     /// The steps in which Pacemaker gets control of the servers.
-    fn take_over(&self, local: &str) -> Vec<Step> {
+    fn take_over(&self, local: &str, files: &SharedFiles) -> Vec<Step> {
         let (spec, mut steps) = (self.spec, Vec::new());
         let stop_servers = |phase: Phase, nodes: &[&NodeFacts]| {
             let title = format!("Stop the standalone database service on {}", names(nodes).join(", "));
-            each(&title, phase, nodes.iter().copied(), |node| self.stop_standalone(node))
+            let step = each(&title, phase, nodes.iter().copied(), |node| {
+                self.stop_standalone(node, files)
+            });
+            step.map(|step| Step {
+                remarks: self.describe_copied_files(files),
+                ..step
+            })
         };
         match &spec.mode {
             Mode::Create => {
                 steps.extend(stop_servers(Phase::Downtime, &self.recipients));
-                steps.push(self.cutover());
+                steps.push(self.cutover(files));
                 return steps;
             }
             // Until the cutover, the old agent may still promote a replica.
             Mode::Adopt { .. } => {
-                steps.push(self.cutover());
+                steps.push(self.cutover(files));
                 steps.extend(stop_servers(Phase::Completion, &self.recipients));
             }
             // An interrupted cutover may have left the primary's unit enabled.
@@ -171,18 +196,18 @@ impl Layout<'_> {
         steps
     }
 
-    fn stop_standalone(&self, node: &NodeFacts) -> Vec<Change> {
+    fn stop_standalone(&self, node: &NodeFacts, files: &SharedFiles) -> Vec<Change> {
         let mut changes = vec![Change::units(Verb::Stop, &self.units(node))];
         changes.extend(self.retire_units(node));
         if self.gets_copy(&node.node) {
-            changes.extend(self.settings(node));
-            changes.extend([Change::AwaitData, Change::Sync]);
+            changes.extend(self.configure(&node.node, files));
+            changes.extend([Change::AwaitData(self.parameters()), Change::Sync]);
         }
         changes
     }
 
     /// The only step during which no client can write.
-    fn cutover(&self) -> Step {
+    fn cutover(&self, files: &SharedFiles) -> Step {
         let (primary, vip) = (self.primary, self.spec.vip);
         let configuration = self.database_resources();
         let standby = Vec::from_iter(names(&self.recipients).into_iter().map(Change::Standby));
@@ -208,14 +233,24 @@ impl Layout<'_> {
             )
         };
         // The units stay enabled until the cluster works, so that a reboot brings the standalone server back.
-        let changes = [stop, self.settings(primary), vec![start], self.retire_units(primary)].concat();
+        let changes = [
+            stop,
+            self.configure(&primary.node, files),
+            vec![start],
+            self.retire_units(primary),
+        ]
+        .concat();
         let title = format!(
             "Restart {} on {} ({} MB) as the cluster's primary. Writes are interrupted for the restart",
             self.server.product,
             primary.node,
             self.server.bytes / MB
         );
-        Step::on(title, Phase::Cutover, &primary.node, changes)
+        let step = Step::on(title, Phase::Cutover, &primary.node, changes);
+        Step {
+            remarks: self.changed_settings(),
+            ..step
+        }
     }
 
     /// The units that run the database and the virtual IP without the cluster.
@@ -228,20 +263,6 @@ impl Layout<'_> {
     fn retire_units(&self, node: &NodeFacts) -> Vec<Change> {
         let drop_in = Change::write(systemd::drop_in(self.server.product.unit()), systemd::REFUSE_START);
         vec![Change::units(Verb::Disable, &self.units(node)), drop_in]
-    }
-
-    fn settings(&self, node: &NodeFacts) -> Vec<Change> {
-        let (product, mut changes) = (self.server.product, Vec::new());
-        if let Some((file, text)) = product.certificate_settings() {
-            changes.extend([Change::CreateCertificate, Change::write(file, text)]);
-        }
-        for member in self.members.iter().filter(|member| member.name == node.node) {
-            changes.extend([
-                Change::write(product.settings_file(), product.settings(member.id)),
-                Change::Tune,
-            ]);
-        }
-        changes
     }
 
     fn copy_data(&self) -> Vec<Step> {
@@ -259,15 +280,20 @@ impl Layout<'_> {
                 if node.node == *from && !self.recipients.is_empty() {
                     changes.push(Change::CreateAccounts);
                 }
+                if node.node == *from && !self.local_accounts().is_empty() {
+                    changes.push(Change::WriteAccountScript(self.client_hosts()));
+                }
                 changes
             },
         );
         let mut steps = Vec::from_iter(prepare);
-        let fate = match spec.discard_old {
-            true => "DELETED (--discard-old)".to_owned(),
-            false => format!("kept in {}/.baton/before-setup-*", self.server.datadir),
-        };
-        for node in names(&self.recipients) {
+        for recipient in &self.recipients {
+            let (node, datadir) = (recipient.node.clone(), &self.server.datadir);
+            let fate = match recipient.server.as_ref().map(|server| &server.datadir) {
+                Some(own) if own != datadir => format!("kept in {own}, and the copy goes to {datadir}"),
+                _ if spec.discard_old => "DELETED (--discard-old)".to_owned(),
+                _ => format!("kept in {datadir}/.baton/before-setup-*"),
+            };
             let title = format!(
                 "Replace the data of {node} with a copy from {from}, which stays online. Tables and rows that only {node} has \
                  will not be in the cluster. Its current data is {fate}"
@@ -319,6 +345,7 @@ impl Layout<'_> {
                 primary,
                 replica,
                 fences,
+                advice: warnings::repointing(self),
             }),
         ))
     }

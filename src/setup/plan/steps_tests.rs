@@ -1,28 +1,32 @@
 use std::collections::BTreeSet;
 
 use super::change::Change;
+use super::files::SharedFiles;
 use super::layout::Layout;
 use super::resources;
 use super::step::{Action, Phase, Plan, Step};
-use super::steps::SharedFiles;
 use super::tests::{net, nodes, running, spec};
+use crate::cluster::corosync::CorosyncConf;
 use crate::cluster::crm;
 use crate::platform::sbd::Watchdog;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{ClusterSpec, Sbd, default_resource};
+use crate::setup::timing::Timing;
 
 const SECRET: &str = "s3cret";
 
-fn plan(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Plan {
+pub(super) fn plan(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Plan {
     let files = SharedFiles {
-        corosync: Some((String::new(), SECRET.into())),
-        password: SECRET.into(),
+        corosync: Some((CorosyncConf::parse(""), SECRET.into())),
+        secrets: vec![("/etc/baton/password", SECRET.into())],
+        certificates: [("web1".to_owned(), SECRET.to_owned())].into(),
+        ..SharedFiles::default()
     };
     Layout::new(spec, nodes, false).unwrap().plan("web1", &files)
 }
 
-fn dry_run(plan: &Plan) -> String {
+pub(super) fn dry_run(plan: &Plan) -> String {
     Vec::from_iter(plan.steps.iter().flat_map(Step::commands)).join("\n")
 }
 
@@ -56,8 +60,13 @@ fn the_examples_show_what_setup_configures() {
         (2, include_str!("../../../crm-examples/two-nodes.crm")),
         (3, include_str!("../../../crm-examples/three-nodes.crm")),
     ] {
-        let mut objects = resources::database(&default_resource(), count, count, Vec::new());
-        objects.extend(resources::base("10.86.0.100/24".parse().unwrap(), count, Vec::new()));
+        let mut objects = resources::database(&default_resource(), count, count, Vec::new(), Timing::Fast);
+        objects.extend(resources::base(
+            "10.86.0.100/24".parse().unwrap(),
+            count,
+            Vec::new(),
+            Timing::Fast,
+        ));
         assert_eq!(commands(&crm::script(&objects)), commands(example));
     }
 }
@@ -77,7 +86,7 @@ fn a_dry_run_shows_the_commands_and_no_secret() {
         "primitive fence stonith:fence_x",
         "clone-max=2",
         "-inf: web3",
-        "stonith-watchdog-timeout=10s",
+        "stonith-watchdog-timeout=40s",
         "baton rebuild web2 --from web1 --discard-old",
     ] {
         assert!(text.contains(part), "{part}: {text}");
@@ -104,7 +113,7 @@ fn everything_up_to_the_cutover_is_rolled_back_except_under_sbd() {
                 ..spec(3)
             },
             &nodes
-        )[1],
+        )[2],
         Phase::Permanent
     );
 }

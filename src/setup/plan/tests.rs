@@ -7,13 +7,14 @@ use super::layout::Layout;
 use super::steps::names;
 use super::warnings::warnings;
 use crate::health::problems::Problem;
-use crate::mysql::admin::provision::{Installed, ServerSettings};
+use crate::mysql::admin::provision::{Configured, Installed, Room, ServerSettings};
 use crate::platform::firewall::{self, Clients};
 use crate::platform::network_config::Place;
 use crate::platform::packages::Packages;
 use crate::platform::sbd::Watchdog;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ClusterSpec, Mode, Sbd};
+use crate::setup::timing::Timing;
 
 const MB: u64 = 1_000_000;
 
@@ -31,7 +32,10 @@ pub(super) fn spec(count: u8) -> ClusterSpec {
         nodes: (1..=count).map(|id| format!("web{id}")).collect(),
         witness: None,
         node_ids: [].into(),
+        addresses: [].into(),
         vip: net(100, 24),
+        second_link: None,
+        timing: Timing::Production,
         data_from: None,
         clients: Vec::new(),
         devices: Vec::new(),
@@ -56,16 +60,19 @@ pub(super) fn running(primary: &str, ids: &[usize]) -> ClusterSpec {
 fn server(schemas: &[&str]) -> Installed {
     Installed {
         product: serde_json::from_str(r#"{"family":"MariaDb","version":[11,8,6]}"#).unwrap(),
+        parameters: [].into(),
+        port: 3306,
+        options: Configured::default(),
+        late_options: Some(Configured::default()),
+        rejection: None,
         datadir: "/var/lib/mysql".to_owned(),
         schemas: schemas.iter().map(|name| (*name).to_owned()).collect(),
         bytes: 1000 * MB,
-        free: 5000 * MB,
         running: true,
         refusal: None,
         source: None,
         is_replica: false,
         is_whole: true,
-        not_copied: Vec::new(),
         settings: None,
     }
 }
@@ -74,7 +81,10 @@ fn server(schemas: &[&str]) -> Installed {
 pub(super) fn nodes(count: u8) -> Vec<NodeFacts> {
     let node = |id: u8| NodeFacts {
         node: format!("web{id}"),
-        host_name: format!("web{id}"),
+        room: Room {
+            free: 5000 * MB,
+            used: 1000 * MB,
+        },
         server: Some(server(if id == 1 { &["shop"] } else { &[] })),
         packages: Packages::read("apt installed 3.0\nmariadb-server installed 1:11.8.6\n", ""),
         peers: (1..=count).map(|id| (format!("web{id}"), ip(10 + id))).collect(),
@@ -84,14 +94,16 @@ pub(super) fn nodes(count: u8) -> Vec<NodeFacts> {
     (1..=count).map(node).collect()
 }
 
-fn edit(node: &mut NodeFacts) -> &mut Installed {
+pub(super) fn edit(node: &mut NodeFacts) -> &mut Installed {
     node.server.as_mut().unwrap()
 }
 
-fn settings(node: &mut NodeFacts) -> &mut ServerSettings {
-    let settings = edit(node).settings.get_or_insert_default();
-    settings.port = 3306;
-    settings
+pub(super) fn settings(node: &mut NodeFacts) -> &mut ServerSettings {
+    edit(node).settings.get_or_insert_default()
+}
+
+pub(super) fn set(node: &mut NodeFacts, name: &str, value: &str) {
+    settings(node).variables.insert(name.to_owned(), value.to_owned());
 }
 
 /// The primary and the recipients, such as `web1 -> web2`, or the failed checks. The virtual IP is in use if a node has it.
@@ -118,7 +130,7 @@ fn refusal(problems: &[Problem]) -> String {
 }
 
 #[track_caller]
-fn assert_refused(spec: &ClusterSpec, nodes: &[NodeFacts], part: &str) {
+pub(super) fn assert_refused(spec: &ClusterSpec, nodes: &[NodeFacts], part: &str) {
     let text = outcome(spec, nodes);
     assert!(text.contains(part), "{part}: {text}");
 }
@@ -153,9 +165,10 @@ fn of_two_nodes_with_data_one_is_named() {
 fn in_a_running_cluster_only_a_node_with_incomplete_data_gets_a_copy() {
     let (spec, mut nodes) = (running("web1", &[1, 2]), nodes(2));
     (nodes[1].in_cluster, nodes[1].server) = (true, Some(server(&["shop"])));
-    edit(&mut nodes[1]).free = 0;
+    nodes[1].room.free = 0;
     assert_eq!(outcome(&spec, &nodes), "web1");
-    (edit(&mut nodes[1]).is_whole, edit(&mut nodes[1]).free) = (false, 5000 * MB);
+    edit(&mut nodes[1]).is_whole = false;
+    nodes[1].room.free = 5000 * MB;
     assert_eq!(outcome(&spec, &nodes), "web1 -> web2");
 }
 
@@ -167,9 +180,8 @@ fn all_failed_checks_are_reported_at_once() {
     nodes[1].clock_offset_ms = 5000;
     nodes[1].foreign_cluster = Some("old".to_owned());
     edit(&mut nodes[0]).source = Some("db3".to_owned());
-    edit(&mut nodes[0]).not_copied = vec!["shop.options (MyISAM)".to_owned()];
-    edit(&mut nodes[1]).free = 500 * MB;
-    nodes.iter_mut().for_each(|node| settings(node).in_galera = true);
+    nodes[1].room.free = 500 * MB;
+    nodes.iter_mut().for_each(|node| set(node, "wsrep_on", "ON"));
     let text = refusal(&Layout::new(&spec, &nodes, true).unwrap_err());
     for part in [
         "web1: cannot resolve the host name web2",
@@ -178,7 +190,6 @@ fn all_failed_checks_are_reported_at_once() {
         "its clock differs from this node's by 5 s",
         "another cluster, \"old\"",
         "replicates from db3",
-        "would skip shop.options (MyISAM)",
         "web1: its server is part of a Galera cluster",
         "web2: its server is part of a Galera cluster",
         "500 MB free, but the copy needs 1100 MB",
@@ -216,9 +227,9 @@ fn a_replica_without_room_for_two_copies_needs_discard_old() {
         let (mut spec, mut nodes) = (spec(2), nodes(2));
         nodes[1].server = Some(Installed {
             is_whole,
-            free: 500 * MB,
             ..replica("web1")
         });
+        nodes[1].room.free = 500 * MB;
         assert_refused(&spec, &nodes, "--discard-old");
         spec.discard_old = true;
         assert_eq!(outcome(&spec, &nodes), "web1 -> web2");
@@ -344,7 +355,7 @@ fn a_node_keeps_its_id_and_stays_a_member_until_it_is_removed() {
 fn whoever_reaches_the_server_today_reaches_the_virtual_ip() {
     let (spec, mut nodes) = (spec(2), nodes(2));
     assert_eq!(Layout::new(&spec, &nodes, false).unwrap().firewall, None);
-    settings(&mut nodes[0]).bound = Some(vec![ip(11)]);
+    set(&mut nodes[0], "bind_address", "192.0.2.11");
     nodes[0].connected_clients = vec![[198, 51, 100, 7].into()];
     let rules = Layout::new(&spec, &nodes, false).unwrap().firewall.unwrap().rules();
     assert_eq!(

@@ -1,11 +1,15 @@
 //! The consequences of a plan that its steps do not show.
 
+use ipnet::IpNet;
+
 use super::layout::Layout;
+use super::servers::{MB, some_of};
+use super::settings::{self, Tls};
 use super::{access, source};
 use crate::mysql::admin::provision::ServerSettings;
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::Mode;
+use crate::setup::spec::{ACCOUNT_SCRIPT, Mode};
 
 pub(crate) const WITHOUT_FENCING: &str = "Without a fence device, a server crash and a switchover are handled automatically. If a \
     whole node is lost, writes stop until you have checked that it is off and run `baton confirm-off NODE`.";
@@ -24,20 +28,11 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         }
         _ => format!("{} is already the primary, and stays online.", layout.primary.node),
     }];
-    lines.push(access::describe(layout.firewall.as_ref()));
+    lines.push(access::describe(layout.firewall.as_ref(), layout.server.port));
     if spec.mode.primary().is_none() {
-        lines.push(match layout.encrypts_replication() {
-            true => "Replication is encrypted with TLS, but certificates are not verified.".to_owned(),
-            false => "Replication is NOT encrypted, because a server has TLS disabled.".to_owned(),
-        });
-        lines.extend(
-            layout
-                .primary
-                .settings()
-                .into_iter()
-                .flat_map(|settings| applications(layout, settings)),
-        );
+        lines.extend(new_cluster(layout));
     }
+    lines.extend(layout.recipients.iter().filter_map(|node| too_small(layout, node)));
     if spec.uses_sbd() {
         lines.push("The watchdog resets a node that loses quorum, with everything that runs on it.".to_owned());
     } else if !spec.has_fencing && !spec.fences_automatically() {
@@ -76,33 +71,134 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
     lines
 }
 
-fn applications(layout: &Layout<'_>, settings: &ServerSettings) -> Vec<String> {
+fn new_cluster(layout: &Layout<'_>) -> Vec<String> {
+    let tls = match layout.tls {
+        Tls::ClusterCa => {
+            "Replication uses TLS, verified against a CA of this cluster. Clients see its certificates too."
+        }
+        Tls::OwnCertificate => {
+            "The server keeps your TLS certificate, and all nodes get a copy of it. Replication is encrypted, but NOT verified: \
+             see docs/security.md."
+        }
+        Tls::Disabled => "Replication is NOT encrypted, because the server has TLS disabled.",
+    };
+    let mut lines = vec![tls.to_owned()];
+    if let Some(settings) = layout.primary.settings() {
+        lines.extend(repointing(layout));
+        lines.extend(tables(settings));
+        lines.extend(server(layout, settings));
+    }
+    lines
+}
+
+/// The buffer pool is most of a server's memory.
+fn too_small(layout: &Layout<'_>, node: &NodeFacts) -> Option<String> {
+    let pool = layout.primary.settings()?.number("innodb_buffer_pool_size");
+    (node.memory_bytes < layout.primary.memory_bytes && pool > node.memory_bytes / 5 * 4).then(|| {
+        format!(
+            "{} is TOO SMALL: it has {} MB of memory, and gets innodb_buffer_pool_size = {} MB. Add memory, or set a smaller \
+             value there first, in {}.",
+            node.node,
+            node.memory_bytes / MB,
+            pool / MB,
+            layout.server.product.settings_file().with_file_name("zy-local.cnf").display()
+        )
+    })
+}
+
+impl Layout<'_> {
+    /// The users that cannot log in through the virtual IP.
+    pub(super) fn local_accounts(&self) -> &[String] {
+        match self.primary.settings() {
+            Some(settings) if !matches!(self.spec.mode, Mode::Add { .. }) => &settings.local_accounts,
+            _ => &[],
+        }
+    }
+
+    /// The subnet of the virtual IP as the host of an account. That has no form for IPv6.
+    pub(super) fn client_hosts(&self) -> String {
+        match self.spec.vip {
+            IpNet::V4(vip) => format!("{}/{}", vip.network(), vip.netmask()),
+            IpNet::V6(_) => "%".to_owned(),
+        }
+    }
+}
+
+/// What has to change before applications survive a failover.
+pub(crate) fn repointing(layout: &Layout<'_>) -> Vec<String> {
+    let (primary, vip) = (&layout.primary.node, layout.spec.vip.addr());
+    let mut text = format!(
+        "Point applications to {vip}, port {}, not to localhost or a single node.",
+        layout.server.port
+    );
+    let sessions = layout
+        .primary
+        .settings()
+        .into_iter()
+        .flat_map(|settings| &settings.sessions);
+    let sessions = Vec::from_iter(sessions.map(|(host, users)| format!("{users} from {host}")));
+    if !sessions.is_empty() && layout.spec.mode.primary().is_none() {
+        text += &format!(" Connected to {primary} before setup: {}.", sessions.join("; "));
+    }
+    let mut lines = vec![text];
+    if !layout.local_accounts().is_empty() {
+        lines.push(format!(
+            "These users exist only for localhost, so they cannot log in there: {}. Setup writes the SQL that adds them for {}, \
+             with the same passwords and privileges. Review it on {primary}, and run: {} <{ACCOUNT_SCRIPT}",
+            some_of(layout.local_accounts()),
+            layout.client_hosts(),
+            layout.server.product.client()
+        ));
+    }
+    lines
+}
+
+fn tables(settings: &ServerSettings) -> Vec<String> {
+    let (tables, mut lines) = (&settings.tables, Vec::new());
+    for (names, risk, fix) in [
+        (
+            &tables.in_memory,
+            "MEMORY tables are not copied, and break replication after every restart",
+            "ENGINE=InnoDB",
+        ),
+        (
+            &tables.not_crash_safe,
+            "Tables of MyISAM and similar engines can lose committed rows in a crash",
+            "ENGINE=InnoDB",
+        ),
+        (
+            &tables.keyless,
+            "Tables without a primary key can delay replication and a failover by minutes",
+            "ADD PRIMARY KEY (...)",
+        ),
+    ] {
+        if let Some(first) = names.first() {
+            lines.push(format!(
+                "{risk}: {}. For each one: ALTER TABLE {first} {fix}",
+                some_of(names)
+            ));
+        }
+    }
+    lines
+}
+
+fn server(layout: &Layout<'_>, settings: &ServerSettings) -> Vec<String> {
     let (primary, vip, mut lines) = (&layout.primary.node, layout.spec.vip.addr(), Vec::new());
-    if !settings.sessions.is_empty() {
-        let sessions = Vec::from_iter(
-            settings
-                .sessions
-                .iter()
-                .map(|(host, users)| format!("{users} from {host}")),
+    if !settings.runtime_changes.is_empty() && !layout.spec.mode.is_adoption() {
+        lines.push(format!(
+            "These were changed with SET GLOBAL, and the restart resets them unless an option file has them too: {}.",
+            settings.runtime_changes.join(", ")
+        ));
+    }
+    if settings::never_expires(settings)
+        && !settings::defaults(layout.server)
+            .iter()
+            .any(|(name, _)| name.contains("expire"))
+    {
+        lines.push(
+            "Your option files keep binary logs forever, which will fill the disk: set binlog_expire_logs_seconds."
+                .to_owned(),
         );
-        lines.push(format!(
-            "Connected to {primary} now: {}. Point every writer to {vip}.",
-            sessions.join("; ")
-        ));
-    }
-    if !settings.local_accounts.is_empty() {
-        lines.push(format!(
-            "These users exist only for localhost, so they cannot log in through the virtual IP: {}. Create them for the \
-             application hosts too (CREATE USER ...@'%').",
-            settings.local_accounts.join(", ")
-        ));
-    }
-    if let Some(first) = settings.memory_tables.first() {
-        lines.push(format!(
-            "MEMORY tables are not copied, and break replication after every restart: {}. Convert each one first: ALTER \
-             TABLE {first} ENGINE=InnoDB",
-            settings.memory_tables.join(", ")
-        ));
     }
     for host in &settings.replicas {
         // The server may know a node by its fully qualified name.

@@ -1,0 +1,153 @@
+//! Finds the paths and the port of this node's server, as the agent's parameters.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use super::configured::Configured;
+use super::{ASK, Parameters, Product, config_of};
+use crate::error::{Error, Result};
+use crate::mysql::config::Config;
+use crate::mysql::server::daemon;
+use crate::mysql::state::Liveness;
+use crate::sys::deadline::Deadline;
+use crate::sys::files;
+use crate::sys::process::{self, Process};
+
+/// Recent packages create this one for a new installation.
+const NEW_MARIADB_DATADIR: &str = "/var/lib/mariadb";
+/// The option files that include the directory of baton's settings.
+const STANDARD_FILES: [&str; 2] = ["/etc/mysql/my.cnf", "/etc/mysql/mariadb.cnf"];
+const MARKER: &str = "baton_probe";
+
+/// The server process of this host. Servers in containers do not count.
+pub(crate) fn running_server() -> Option<Process> {
+    process::named("mariadbd").or_else(|| process::named("mysqld"))
+}
+
+/// The options of this node's option files, followed by those on the command line of the running server.
+pub(super) fn options(config: &Config, server: Option<&Process>) -> Result<Configured> {
+    let printed = daemon::configured_options(config, Deadline::after(ASK))?;
+    let arguments = server.map(Process::arguments).unwrap_or_default();
+    let arguments = arguments.get(1..).unwrap_or_default().join(" ");
+    Ok(Configured::parse(&format!("{printed} {arguments}")))
+}
+
+/// The options that would override baton's settings; none if the server would not read those at all. A temporary file with a
+/// harmless marker shows their place in the order.
+pub(super) fn late_options(config: &Config, product: Product) -> Result<Option<Configured>> {
+    let probe = product.settings_file().with_file_name("zz-baton_probe.cnf");
+    if !probe.parent().is_some_and(Path::is_dir) {
+        return Ok(None);
+    }
+    files::install(
+        &probe,
+        format!("[{}]\nloose_{MARKER}\n", product.option_group()).as_bytes(),
+        0o644,
+    )?;
+    let options = options(config, running_server().as_ref());
+    files::remove(&probe)?;
+    Ok(options?.after(MARKER))
+}
+
+/// The parameters that differ from the agent's defaults.
+///
+/// # Errors
+/// When the server runs in a way that setup cannot reproduce on other nodes.
+pub(crate) fn discover() -> Result<Parameters> {
+    let defaults = config_of(&Parameters::new())?;
+    let Ok(binary) = daemon::binary(&defaults) else {
+        return Ok(Parameters::new());
+    };
+    let mut datadir = configured_datadir(&options(&defaults, None)?, &defaults);
+    let mut server = None;
+    if let Liveness::Running(process) = daemon::find(&datadir)? {
+        server = Some(process);
+    } else if let Some(process) = running_server() {
+        // A server works in its data directory.
+        let link = format!("/proc/{}/cwd", process.pid);
+        datadir = std::fs::read_link(&link).map_err(|error| Error::file("cannot read", link, error))?;
+        server = Some(process);
+    }
+    let options = options(&defaults, server.as_ref())?;
+    if let Some(server) = &server {
+        check_standard(server, &options, &binary, &defaults)?;
+    }
+    Ok(parameters(&datadir, &options, &defaults))
+}
+
+fn configured_datadir(options: &Configured, defaults: &Config) -> PathBuf {
+    let has_data = |datadir: &Path| datadir.join("mysql").is_dir();
+    match options.get("datadir") {
+        Some(datadir) => Path::new(datadir).components().collect(),
+        None if !has_data(&defaults.datadir) && has_data(Path::new(NEW_MARIADB_DATADIR)) => NEW_MARIADB_DATADIR.into(),
+        None => defaults.datadir.clone(),
+    }
+}
+
+fn check_standard(server: &Process, options: &Configured, binary: &Path, defaults: &Config) -> Result<()> {
+    let program = server.program().unwrap_or_default().display().to_string();
+    let owner = std::fs::metadata(format!("/proc/{}/task", server.pid)).map(|metadata| metadata.uid());
+    let uid = daemon::account(defaults)?.uid;
+    let other_file = options.get("defaults_file").or(options.get("defaults_extra_file"));
+    let unusual = if let Some(file) = other_file.filter(|file| !STANDARD_FILES.contains(file)) {
+        format!("with the option file {file}")
+    } else if binary.canonicalize().ok() != Some(program.trim_end_matches(" (deleted)").into()) {
+        format!("from {program}")
+    } else if owner.is_ok_and(|owner| owner != uid) {
+        format!("as a user other than {}", defaults.user)
+    } else {
+        return Ok(());
+    };
+    Err(Error::State(format!(
+        "its server (process {}) runs {unusual}, which setup cannot reproduce on other nodes: see docs/manual-setup.md",
+        server.pid
+    )))
+}
+
+fn parameters(datadir: &Path, options: &Configured, defaults: &Config) -> Parameters {
+    let mut parameters = Parameters::new();
+    let path = |option: &str| Some(datadir.join(options.get(option).filter(|value| !value.is_empty())?));
+    for (name, found, default) in [
+        ("datadir", Some(datadir.to_owned()), &defaults.datadir),
+        ("socket", path("socket"), &defaults.socket),
+        ("pid", path("pid_file"), &defaults.pid),
+        ("log", path("log_error"), &defaults.log),
+    ] {
+        let Some(mut found) = found else { continue };
+        if let Ok(rest) = found.strip_prefix("/var/run") {
+            found = Path::new("/run").join(rest);
+        }
+        if found != *default {
+            parameters.insert(name.to_owned(), found.display().to_string());
+        }
+    }
+    if let Some(Ok(port @ 1..)) = options.get("port").map(str::parse::<u16>)
+        && port != defaults.replication.port
+    {
+        parameters.insert("replication_port".to_owned(), port.to_string());
+    }
+    parameters
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_differs_from_the_defaults_becomes_a_parameter() {
+        let defaults = config_of(&Parameters::new()).unwrap();
+        let found = |printed: &str| {
+            let options = Configured::parse(printed);
+            let parameters = parameters(&configured_datadir(&options, &defaults), &options, &defaults);
+            Vec::from_iter(parameters.iter().map(|(name, value)| format!("{name}={value}"))).join(" ")
+        };
+        assert_eq!(
+            found("--datadir=/var/lib/mysql/ --socket=/var/run/mysqld/mysqld.sock --port=3306 --log-error"),
+            ""
+        );
+        assert_eq!(
+            found("--datadir=/srv/db/ --log-error=db.err --port=3307"),
+            "datadir=/srv/db log=/srv/db/db.err replication_port=3307"
+        );
+    }
+}

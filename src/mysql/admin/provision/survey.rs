@@ -1,0 +1,166 @@
+//! Asks a running server what its applications rely on, besides the data.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::accounts;
+use crate::error::Result;
+use crate::mysql::config::Config;
+use crate::mysql::connection::Connection;
+use crate::mysql::dialect::{self, table::identifier};
+use crate::mysql::server::{connect, tables};
+
+/// MariaDB opens the definition of every table to list them.
+const LISTING: Duration = Duration::from_secs(240);
+/// A host without its port, and the accounts that are logged in from there.
+const SESSIONS: &str = "SELECT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS place, GROUP_CONCAT(DISTINCT USER) AS accounts \
+    FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() AND HOST <> '' \
+    AND USER NOT IN ('system user', 'event_scheduler', 'unauthenticated user') GROUP BY place";
+const REPLICAS: &str = "SELECT DISTINCT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS host \
+    FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
+const OF_APPLICATIONS: &str =
+    "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema', 'baton')";
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ServerSettings {
+    pub(crate) variables: BTreeMap<String, String>,
+    /// The values of `SET PERSIST`, which are stored with the data but not cloned with it.
+    pub(crate) persisted: BTreeMap<String, String>,
+    /// The variables that were changed with `SET GLOBAL`, which a restart forgets.
+    pub(crate) runtime_changes: Vec<String>,
+    /// The hosts that are connected, each with its accounts.
+    pub(crate) sessions: BTreeMap<String, String>,
+    /// The hosts that replicate from it.
+    pub(crate) replicas: Vec<String>,
+    pub(crate) replica_ids: Vec<u32>,
+    /// Users that may log in on this machine only.
+    pub(crate) local_accounts: Vec<String>,
+    pub(crate) tables: RiskyTables,
+}
+
+/// Tables that replication or a crash puts at risk, by their quoted names.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RiskyTables {
+    pub(crate) in_memory: Vec<String>,
+    pub(crate) not_crash_safe: Vec<String>,
+    pub(crate) keyless: Vec<String>,
+}
+
+impl ServerSettings {
+    /// Empty if the server does not have this variable.
+    pub(crate) fn variable(&self, name: &str) -> &str {
+        self.variables.get(name).map_or("", String::as_str)
+    }
+
+    pub(crate) fn number(&self, name: &str) -> u64 {
+        self.variable(name).parse().unwrap_or_default()
+    }
+
+    pub(crate) fn is_on(&self, name: &str) -> bool {
+        self.variable(name) == "ON"
+    }
+
+    /// The addresses at which the server listens, besides loopback; none if that may be all of them.
+    pub(crate) fn bound(&self) -> Option<Vec<IpAddr>> {
+        let mut addresses = Vec::new();
+        for name in self.variable("bind_address").split(',') {
+            match name.parse::<IpAddr>() {
+                Ok(ip) if ip.is_loopback() => {}
+                Ok(ip) if !ip.is_unspecified() => addresses.push(ip),
+                Err(_) if name == "localhost" => {}
+                _ => return None,
+            }
+        }
+        Some(addresses)
+    }
+}
+
+/// Everything except the tables.
+pub(super) fn settings(config: &Config) -> Result<ServerSettings> {
+    let connection = &mut connect::local_connection(config, LISTING)?;
+    let product = dialect::product(connection)?;
+    let mut settings = ServerSettings {
+        variables: pairs(connection, "SHOW GLOBAL VARIABLES", ["Variable_name", "Value"])?,
+        sessions: pairs(connection, SESSIONS, ["place", "accounts"])?,
+        replicas: column(connection, REPLICAS, "host")?,
+        ..ServerSettings::default()
+    };
+    // An agent's account from a manual setup may not read the following, and MySQL may run without performance_schema.
+    if let Some(query) = product.persisted_variables() {
+        settings.persisted = pairs(connection, query, ["Variable_name", "Value"]).unwrap_or_default();
+    }
+    settings.runtime_changes = column(connection, product.runtime_changes(), "name").unwrap_or_default();
+    let ids = column(connection, product.connected_replicas(), "Server_id").unwrap_or_default();
+    settings.replica_ids = ids.iter().filter_map(|id| id.parse().ok()).collect();
+    let accounts = accounts::local_accounts(connection).unwrap_or_default();
+    settings.local_accounts = accounts.into_iter().map(|(user, _)| user).collect();
+    Ok(settings)
+}
+
+/// Two listings instead of a join, whose cost on MariaDB is quadratic in the number of tables.
+pub(super) fn risky_tables(config: &Config) -> Result<RiskyTables> {
+    let mut connection = connect::local_connection(config, LISTING)?;
+    let mut list = |source: &str| -> Result<Vec<(String, String)>> {
+        let mut tables = Vec::new();
+        for row in connection.rows(&format!(
+            "SELECT TABLE_SCHEMA, TABLE_NAME, {source} AND {OF_APPLICATIONS}"
+        ))? {
+            let (schema, name) = (row.text(&["TABLE_SCHEMA"])?, row.text(&["TABLE_NAME"])?);
+            let engine = row.get(&["ENGINE"]).unwrap_or_default().to_owned();
+            tables.push((format!("{}.{}", identifier(schema), identifier(name)), engine));
+        }
+        Ok(tables)
+    };
+    let keyed = list("1 FROM information_schema.COLUMNS WHERE COLUMN_KEY = 'PRI'")?;
+    let keyed = BTreeSet::from_iter(keyed.into_iter().map(|(table, _)| table));
+    let mut risky = RiskyTables::default();
+    for (table, engine) in list("ENGINE FROM information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE'")? {
+        if engine == "MEMORY" {
+            risky.in_memory.push(table);
+        } else if !keyed.contains(&table) {
+            risky.keyless.push(table);
+        }
+    }
+    let not_crash_safe = tables::not_crash_safe(&config.datadir);
+    risky.not_crash_safe = not_crash_safe.iter().map(tables::Table::quoted).collect();
+    Ok(risky)
+}
+
+fn column(connection: &mut Connection, query: &str, name: &str) -> Result<Vec<String>> {
+    let rows = connection.rows(query)?;
+    Ok(Vec::from_iter(
+        rows.iter().filter_map(|row| row.get(&[name]).map(str::to_owned)),
+    ))
+}
+
+fn pairs(connection: &mut Connection, query: &str, [key, value]: [&str; 2]) -> Result<BTreeMap<String, String>> {
+    let mut pairs = BTreeMap::new();
+    for row in connection.rows(query)? {
+        let value = row.get(&[value]).unwrap_or_default();
+        pairs.insert(row.text(&[key])?.to_owned(), value.to_owned());
+    }
+    Ok(pairs)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_is_open_unless_it_is_certain_that_it_is_not() {
+        let bound = |address: &str| {
+            let mut settings = ServerSettings::default();
+            settings.variables.insert("bind_address".to_owned(), address.to_owned());
+            settings.bound()
+        };
+        assert_eq!(
+            ["", "*", "::", "127.0.0.1,0.0.0.0", "web1"].map(bound),
+            [const { None }; 5]
+        );
+        assert_eq!(bound("localhost"), Some(Vec::new()));
+        assert_eq!(bound("::1,192.0.2.11"), Some(vec![[192, 0, 2, 11].into()]));
+    }
+}

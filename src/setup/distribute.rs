@@ -1,0 +1,77 @@
+//! `baton apply-config` and `baton renew-certificates`: they write files on all nodes, and make the servers use them.
+
+use std::path::{Path, PathBuf};
+
+use super::apply::executor::confirm_and_run;
+use super::facts::server_files::File;
+use super::names;
+use super::options::vips;
+use super::plan::change::Change;
+use super::plan::step::{Action, Phase, Step};
+use super::secrets::Authority;
+use super::session::Session;
+use super::spec::CA_FILE;
+use crate::context::ClusterContext;
+use crate::error::{Error, Result};
+use crate::health::Health;
+use crate::mysql::admin::provision::CERTIFICATE;
+
+pub(crate) fn apply_config(context: &mut ClusterContext, paths: &[PathBuf], yes: bool) -> Result<Health> {
+    let mut files = Vec::new();
+    for path in paths {
+        if path.ends_with("zz-baton.cnf") || path == Path::new(CERTIFICATE) {
+            return Err(Error::State(format!(
+                "{} differs between the nodes: edit it on each node, then run `baton restart`",
+                path.display()
+            )));
+        }
+        files.push(File::read(path)?);
+    }
+    let nodes = context.nodes();
+    let session = Session::of_cluster(context, &nodes)?;
+    let (local, resource) = (&context.own_name, &context.resource);
+    let changes = nodes.iter().map(|node| {
+        let mut changes = Vec::new();
+        if node != local {
+            changes.extend(files.iter().cloned().map(Change::WriteFile));
+        }
+        changes.push(Change::ValidateOptions(resource.parameters.clone()));
+        (node.clone(), changes)
+    });
+    let title = format!("Copy the configuration from {local} to the other nodes, and validate it on each");
+    let mut steps = Vec::from_iter(Step::on_each(title, Phase::Preparation, changes));
+    let title =
+        "Restart the servers one at a time. A switchover precedes the last restart: writes pause for about a second";
+    let resource = resource.id.clone();
+    steps.push(Step::new(title, Phase::Completion, Action::Restart { resource }));
+    let notes = [format!(
+        "If a server rejects the configuration, the other nodes get their files back. The files on {local} stay as you edited them."
+    )];
+    confirm_and_run(&session, steps, &notes, yes, "The configuration is on all nodes.")
+}
+
+pub(crate) fn renew_certificates(context: &mut ClusterContext, yes: bool) -> Result<Health> {
+    if context
+        .resource
+        .parameters
+        .get("replication_ssl_ca")
+        .is_none_or(|file| file != CA_FILE)
+    {
+        let message = "this cluster does not use certificates from `baton setup`: see docs/security.md";
+        return Err(Error::State(message.to_owned()));
+    }
+    let (authority, nodes) = (Authority::existing()?, context.nodes());
+    let session = Session::of_cluster(context, &nodes)?;
+    let mut changes = Vec::new();
+    for node in &nodes {
+        let mut addresses = names::lookup(node);
+        addresses.extend(vips(context).iter().map(|vip| vip.addr()));
+        let mut own = Change::certificates(&authority.certificate()?, &authority.issue(node, &addresses)?);
+        own.push(Change::ReloadCertificate(context.resource.parameters.clone()));
+        changes.push((node.clone(), own));
+    }
+    let title = "Issue each server a new certificate, valid for five years, and load it";
+    let steps = Vec::from_iter(Step::on_each(title, Phase::Completion, changes));
+    let notes = ["No server is restarted, and no connection is closed.".to_owned()];
+    confirm_and_run(&session, steps, &notes, yes, "The certificates were renewed.")
+}

@@ -1,0 +1,238 @@
+//! Collects what another node needs to run the same server as this one: option files, unit drop-ins, and the plugins, keys and
+//! directories that they refer to.
+
+use std::collections::BTreeSet;
+use std::fs::Metadata;
+use std::io::Read;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::error::{Error, Result};
+use crate::mysql::admin::provision::{self, CERTIFICATE, Installed};
+use crate::platform::{apt, systemd};
+use crate::setup::spec::{CA_FILE, SERVER_USER};
+use crate::sys::{files, passwd};
+
+pub(crate) const CONFIG_DIRECTORY: &str = "/etc/mysql";
+/// Every node has its own bundle of public CAs there.
+const SYSTEM_CERTIFICATES: &str = "/etc/ssl/certs/ca-certificates.crt";
+/// Parts of the names of options that refer to a file which the server only reads.
+const INPUT_WORDS: [&str; 7] = ["ssl", "key", "cert", "password", "init_file", "stopword", "dictionary"];
+/// MySQL's manifest, and the configuration of the components that it lists.
+const COMPONENT_FILES: [&str; 3] = [
+    "mysqld.my",
+    "component_keyring_file.cnf",
+    "component_keyring_encrypted_file.cnf",
+];
+const MAX_FILE_BYTES: u64 = 2 << 20;
+
+/// Not `Debug`: the files include keys.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct ServerFiles {
+    /// Parents come first.
+    pub(crate) directories: Vec<Directory>,
+    pub(crate) files: Vec<File>,
+    /// The packages of the loaded plugins.
+    pub(crate) packages: Vec<String>,
+    /// baton's own option file.
+    pub(crate) settings: Option<String>,
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct File {
+    pub(crate) path: PathBuf,
+    pub(crate) content: Vec<u8>,
+    pub(crate) mode: u32,
+    pub(crate) owner: Owner,
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Directory {
+    pub(crate) path: PathBuf,
+    pub(crate) mode: u32,
+    pub(crate) owner: Owner,
+}
+
+/// The server's user and group have different IDs on different nodes.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Owner {
+    Root,
+    /// Root, with the server's group.
+    ServerGroup,
+    Server,
+    /// A user and a group of this node.
+    Ids(u32, u32),
+}
+
+impl Owner {
+    fn of(metadata: &Metadata) -> Result<Owner> {
+        Ok(if metadata.uid() == Owner::Server.ids()?.0 {
+            Owner::Server
+        } else if passwd::groups(SERVER_USER)?.contains(&metadata.gid()) {
+            Owner::ServerGroup
+        } else {
+            Owner::Root
+        })
+    }
+
+    pub(crate) fn ids(self) -> Result<(u32, u32)> {
+        let missing = || Error::State(format!("there is no user {SERVER_USER}: install the database server"));
+        let server = || passwd::account(SERVER_USER)?.ok_or_else(missing);
+        Ok(match self {
+            Owner::Root => (0, 0),
+            Owner::ServerGroup => (0, server()?.gid),
+            Owner::Server => (server()?.uid, server()?.gid),
+            Owner::Ids(user, group) => (user, group),
+        })
+    }
+}
+
+impl File {
+    /// Reads the file, or the one that it links to. The server's user can write to some of these places, and must not make root
+    /// distribute a file that this user cannot read. So a file that is secret from the server must be `/etc/mysql`'s own.
+    pub(crate) fn read(path: &Path) -> Result<File> {
+        let failed = |error| Error::file("cannot read", path, error);
+        let real = path.canonicalize().map_err(failed)?;
+        let file = files::open_regular(&real).map_err(failed)?;
+        let metadata = file.metadata().map_err(failed)?;
+        let (owner, mode, shown) = (Owner::of(&metadata)?, metadata.mode() & 0o777, path.display());
+        let is_configuration = [CONFIG_DIRECTORY, "/etc/systemd"]
+            .iter()
+            .any(|top| real.starts_with(top));
+        if owner == Owner::Root && mode & 0o004 == 0 && !is_configuration {
+            return Err(Error::State(format!(
+                "the server's configuration refers to {shown}, which it cannot read: chgrp {SERVER_USER} {shown} && chmod g+r {shown}"
+            )));
+        }
+        if metadata.len() > MAX_FILE_BYTES {
+            return Err(Error::State(format!(
+                "{shown} is part of the server's configuration, and too large to copy (over 2 MiB): install it from a \
+                 package, or move it elsewhere"
+            )));
+        }
+        let mut content = Vec::new();
+        file.take(MAX_FILE_BYTES).read_to_end(&mut content).map_err(failed)?;
+        Ok(File {
+            path: path.to_owned(),
+            content,
+            mode,
+            owner,
+        })
+    }
+}
+
+pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
+    let (datadir, unit) = (Path::new(&server.datadir), server.product.unit());
+    let plugin_dir = server
+        .settings
+        .as_ref()
+        .map_or("", |settings| settings.variable("plugin_dir"));
+    let mut found = ServerFiles::default();
+    let mut paths = BTreeSet::new();
+    list(Path::new(CONFIG_DIRECTORY), &mut paths);
+    list(Path::new(&format!("/etc/systemd/system/{unit}.d")), &mut paths);
+    // Debian's link to the server's own file.
+    paths.retain(|path| {
+        !path
+            .read_link()
+            .is_ok_and(|target| target.starts_with("/etc/alternatives"))
+    });
+    let mut places = BTreeSet::from([datadir.to_owned()]);
+    let persisted = server.settings.iter().flat_map(|settings| &settings.persisted);
+    let persisted = persisted.map(|(name, value)| (name.as_str(), value.as_str()));
+    for (name, values) in server.options.iter().chain(persisted) {
+        // tmpdir is a list, and file_key_management_filekey has the prefix `FILE:`.
+        for value in values.split(':').filter(|value| !value.is_empty()) {
+            let path = datadir.join(value);
+            if INPUT_WORDS.iter().any(|word| name.contains(word)) && path.is_file() {
+                paths.insert(path);
+            } else if value.starts_with('/') {
+                places.insert(path);
+            }
+        }
+    }
+    for directory in [datadir, Path::new("/usr/sbin"), Path::new(plugin_dir)] {
+        paths.extend(
+            COMPONENT_FILES
+                .map(|name| directory.join(name))
+                .into_iter()
+                .filter(|path| path.is_file()),
+        );
+    }
+    for library in libraries(plugin_dir) {
+        match apt::package_of(&library) {
+            Some(package) if package.contains("-server") || found.packages.contains(&package) => {}
+            Some(package) => found.packages.push(package),
+            None => drop(paths.insert(library)),
+        }
+    }
+    let settings_file = server.product.settings_file();
+    found.settings = files::read(settings_file)?.map(|text| String::from_utf8_lossy(&text).into_owned());
+    for own in [CERTIFICATE, CA_FILE, SYSTEM_CERTIFICATES, &systemd::drop_in(unit)] {
+        paths.remove(Path::new(own));
+    }
+    paths.remove(settings_file);
+    for path in &paths {
+        found.files.push(File::read(path)?);
+    }
+    for file in found
+        .files
+        .iter()
+        .filter(|file| file.path.extension().is_some_and(|end| end == "cnf"))
+    {
+        let component: serde_json::Value = serde_json::from_slice(&file.content).unwrap_or_default();
+        places.extend(component["path"].as_str().map(PathBuf::from));
+    }
+    found.directories = directories(places.union(&paths))?;
+    Ok(found)
+}
+
+/// Adds the files below a directory.
+fn list(directory: &Path, found: &mut BTreeSet<PathBuf>) {
+    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if name.starts_with('.') || name.ends_with(".before-baton") {
+            continue;
+        }
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            list(&entry.path(), found);
+        } else if entry.path().is_file() {
+            found.insert(entry.path());
+        }
+    }
+}
+
+/// The plugins, components and memory allocator that the running server has loaded.
+fn libraries(plugin_dir: &str) -> BTreeSet<PathBuf> {
+    let maps = provision::running_server().map(|server| std::fs::read_to_string(format!("/proc/{}/maps", server.pid)));
+    let plugin_dir = Path::new(plugin_dir).canonicalize().ok();
+    let mut libraries = BTreeSet::new();
+    for line in maps.and_then(std::io::Result::ok).unwrap_or_default().lines() {
+        let Some(start) = line.find('/') else { continue };
+        let path = Path::new(line[start..].trim_end_matches(" (deleted)"));
+        let is_allocator = path.starts_with("/usr") && line.contains("malloc");
+        if (is_allocator || path.parent() == plugin_dir.as_deref()) && path.is_file() {
+            libraries.insert(path.to_owned());
+        }
+    }
+    libraries
+}
+
+/// The existing directories among these paths and their ancestors.
+fn directories<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Result<Vec<Directory>> {
+    let mut directories = Vec::new();
+    for path in BTreeSet::from_iter(paths.flat_map(|path| path.ancestors())) {
+        if let Ok(metadata) = path.metadata()
+            && metadata.is_dir()
+        {
+            directories.push(Directory {
+                path: path.to_owned(),
+                mode: metadata.mode() & 0o7777,
+                owner: Owner::of(&metadata)?,
+            });
+        }
+    }
+    Ok(directories)
+}

@@ -1,0 +1,81 @@
+//! The files that a plan writes for each server.
+
+use std::collections::BTreeMap;
+
+use super::change::Change;
+use super::layout::Layout;
+use super::settings::{self, DEFAULTS_FILE, PERSISTED_FILE};
+use crate::cluster::corosync::CorosyncConf;
+use crate::mysql::admin::provision::AdminLogin;
+use crate::setup::facts::server_files::{CONFIG_DIRECTORY, ServerFiles};
+
+/// What was read or generated for a plan. Not `Debug`: most of it is secret.
+#[derive(Default)]
+pub(crate) struct SharedFiles {
+    /// Corosync's configuration and key; none if the cluster is adopted.
+    pub(crate) corosync: Option<(CorosyncConf, Vec<u8>)>,
+    /// The passwords and the CA's key, by their paths.
+    pub(crate) secrets: Vec<(&'static str, Vec<u8>)>,
+    pub(crate) ca_certificate: String,
+    /// By node, each with its key; empty without the cluster's CA.
+    pub(crate) certificates: BTreeMap<String, String>,
+    /// The primary's.
+    pub(crate) server: ServerFiles,
+    /// The administrator, if one was given.
+    pub(crate) login: Option<AdminLogin>,
+}
+
+impl Layout<'_> {
+    /// Gives a stopped server the primary's configuration, and the cluster's settings.
+    pub(super) fn configure(&self, node: &str, files: &SharedFiles) -> Vec<Change> {
+        let (product, mut changes) = (self.server.product, Vec::new());
+        if self.gets_copy(node) {
+            changes.push(Change::CreateDirectories(files.server.directories.clone()));
+            changes.extend(files.server.files.iter().cloned().map(Change::CopyFile));
+            changes.extend(settings::persisted_file(self.server).map(|text| Change::write(PERSISTED_FILE, text)));
+        }
+        if let Some(certificate) = files.certificates.get(node) {
+            changes.extend(Change::certificates(&files.ca_certificate, certificate));
+        }
+        let (group, defaults) = (product.option_group(), settings::defaults(self.server));
+        let text = match &files.server.settings {
+            // The cluster keeps its timing, and whatever an administrator has added.
+            Some(text) if self.spec.mode.primary().is_some() => text.clone(),
+            _ => settings::option_file(group, &self.settings),
+        };
+        if self.spec.mode.primary().is_none() && !defaults.is_empty() {
+            changes.push(Change::write(DEFAULTS_FILE, settings::option_file(group, &defaults)));
+        }
+        let text = settings::with_server_id(&text, group, self.server_ids[node]);
+        changes.extend([Change::write(product.settings_file(), text), Change::Tune]);
+        changes
+    }
+
+    /// The primary's settings that change at the cutover, one per line.
+    pub(super) fn changed_settings(&self) -> Vec<String> {
+        let id = ("server_id".to_owned(), self.server_ids[&self.primary.node].to_string());
+        let all = [vec![id], self.settings.clone(), settings::defaults(self.server)].concat();
+        settings::changes(self.server, &all)
+    }
+
+    pub(super) fn describe_copied_files(&self, files: &SharedFiles) -> Vec<String> {
+        let mut places = vec![CONFIG_DIRECTORY.to_owned()];
+        let others = files
+            .server
+            .files
+            .iter()
+            .filter(|file| !file.path.starts_with(CONFIG_DIRECTORY));
+        places.extend(others.map(|file| file.path.display().to_string()));
+        let mut lines = Vec::new();
+        for recipient in &self.recipients {
+            lines.push(format!(
+                "{}: copy {} from {}; keep each replaced file as NAME.before-baton; use server_id {}",
+                recipient.node,
+                places.join(", "),
+                self.primary.node,
+                self.server_ids[&recipient.node]
+            ));
+        }
+        lines
+    }
+}

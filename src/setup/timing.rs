@@ -1,0 +1,77 @@
+//! The timing profiles of a new cluster.
+
+use std::time::Duration;
+
+use crate::cluster::corosync;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Timing {
+    /// A stall of 5 s, such as a virtual machine snapshot, causes no failover
+    Production,
+    /// Detects a hung server or a lost node in about 2 s; for dedicated hardware that never stalls
+    Fast,
+}
+
+/// In seconds, except for Corosync's settings.
+pub(crate) struct Timeouts {
+    pub(crate) totem: &'static str,
+    /// The agent's parameters.
+    pub(crate) agent: &'static [(&'static str, &'static str)],
+    pub(crate) monitor: u32,
+    /// For `demote` and `notify`, which may wait for a hung server several times.
+    pub(crate) demote: u32,
+    /// How long a replica waits for its source before it reconnects.
+    pub(crate) replica_net: u32,
+    pub(crate) watchdog: u32,
+    /// When two nodes lose contact, this delay lets the primary's node win the fencing race.
+    pub(crate) fencing_delay: u64,
+}
+
+pub(crate) const FENCING_DELAY: &str = "priority-fencing-delay";
+
+impl Timing {
+    pub(crate) const fn timeouts(self) -> Timeouts {
+        match self {
+            Timing::Production => Timeouts {
+                totem: corosync::PRODUCTION_TOTEM,
+                agent: &[("hang_timeout", "8s"), ("write_timeout", "10s")],
+                monitor: 30,
+                demote: 60,
+                replica_net: 10,
+                watchdog: 20,
+                fencing_delay: 10,
+            },
+            Timing::Fast => Timeouts {
+                totem: corosync::FAST_TOTEM,
+                agent: &[("hang_timeout", "2s")],
+                monitor: 10,
+                demote: 30,
+                replica_net: 4,
+                watchdog: 5,
+                fencing_delay: 3,
+            },
+        }
+    }
+
+    /// The value of `stonith-watchdog-timeout`.
+    pub(crate) fn watchdog_fencing(self) -> String {
+        format!("{}s", 2 * self.timeouts().watchdog)
+    }
+}
+
+/// The fencing delay in seconds for a device that took this long. Twice that leaves a margin for a busy device.
+pub(crate) fn fencing_delay(measured: Duration) -> u64 {
+    let twice = u64::try_from((2 * measured).as_millis().div_ceil(1000)).unwrap_or(u64::MAX);
+    twice.max(Timing::Fast.timeouts().fencing_delay)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fencing_delay_is_twice_the_measured_time_and_at_least_three_seconds() {
+        let delays = [200, 1600, 11_000].map(|millis| fencing_delay(Duration::from_millis(millis)));
+        assert_eq!(delays, [3, 4, 22]);
+    }
+}

@@ -1,0 +1,217 @@
+//! The life of a cluster that starts from a used server, under load. `used-server.sh` lists what that server has.
+
+use super::*;
+
+const SETTINGS: &str = "SELECT @@max_connections, @@max_user_connections, @@max_allowed_packet, @@innodb_buffer_pool_size, \
+    @@sql_mode, @@system_time_zone, @@datadir, @@tmpdir, @@port, @@log_bin_basename";
+const BLOG_PASSWORD: &str = "Blog-pass-1";
+
+struct Used {
+    nodes: Nodes,
+    client: &'static str,
+    /// The answer to [`SETTINGS`] before setup.
+    settings: String,
+}
+
+#[test]
+fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
+    let used = Used::start("trixie", "mariadb");
+    let (nodes, client) = (&used.nodes, used.client);
+    used.check_refusals();
+    failures::check_rollback(nodes, &setup(2), client, &["n1"]);
+    used.set_up(&setup(2).replace(" --without-drill", ""));
+    members::check_lock(nodes, &setup(2));
+    used.check_stalls();
+    used.live();
+    members::check_rerun_with_sudo(nodes, &setup(2));
+    members::check_removal_through_join(nodes, client);
+    used.check_after_removal();
+}
+
+#[test]
+fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
+    let used = Used::start("sid", "mysql");
+    used.set_up(&setup(2));
+    used.live();
+    used.nodes.type_there("baton remove --all --yes");
+    used.check_after_removal();
+}
+
+impl Used {
+    fn start(flavour: &str, client: &'static str) -> Used {
+        let nodes = Nodes::start(2, flavour);
+        nodes.start_client();
+        nodes.type_there(&format!(
+            "bash -s {client} <<'SCRIPT'\n{}SCRIPT",
+            include_str!("used-server.sh")
+        ));
+        nodes.wait_for_writes();
+        let settings = nodes.sql("n1", SETTINGS);
+        Used {
+            nodes,
+            client,
+            settings,
+        }
+    }
+
+    /// Each of these would otherwise fail after the database has been stopped.
+    fn check_refusals(&self) {
+        let setup = setup(2).replace(&format!("{NAME}-n2"), &format!("{NAME}-n9"));
+        let told = words(&self.nodes.type_there(&format!(
+            "cp /etc/mysql/mariadb.cnf /tmp; printf '[mysqld]\\nbind-address = ::1\\nmax_conections = 5\\n' >>/etc/mysql/my.cnf
+            {setup}; cp /tmp/mariadb.cnf /etc/mysql
+            mv /root/.my.cnf /root/login.cnf; {setup}
+            {setup} --defaults-file /root/login.cnf; [ $? = 1 ] && mv /root/login.cnf /root/.my.cnf"
+        )));
+        for phrase in [
+            "would override them: bind_address = ::1",
+            "unknown variable 'max_conections=5'",
+            "cannot log in to its database as an administrator",
+            "n1: fence_baton cannot get the power status of n2",
+        ] {
+            assert!(told.contains(phrase), "{phrase}: {told}");
+        }
+    }
+
+    fn set_up(&self, setup: &str) {
+        let nodes = &self.nodes;
+        let typed = setup.replace(" n1 n2 ", " N1 10.97.0.12 ");
+        let told = nodes.type_there(&format!("{typed} --second-link {SECOND_LINK}"));
+        eprintln!("{told}");
+        let told = words(&told);
+        for phrase in [
+            "innodb_flush_log_at_trx_commit: 2 -> 1",
+            "Its current data is kept in /var/lib/mysql, and the copy goes to /srv/db",
+            "Tables without a primary key can delay replication and a failover by minutes: `shop`.`log`",
+            "verified against a CA of this cluster",
+        ] {
+            assert!(told.contains(phrase), "{phrase}: {told}");
+        }
+        if !setup.contains("--without-drill") {
+            for phrase in [
+                "n2 was fenced in",
+                "priority-fencing-delay is now",
+                "n1 is primary: writes",
+            ] {
+                assert!(told.contains(phrase), "{phrase}: {told}");
+            }
+        }
+        nodes.type_there(&format!(
+            "{0} </var/lib/baton/application-users.sql && echo {ADDRESS} >/tmp/host
+            {0} --execute \"ALTER USER root@localhost IDENTIFIED BY 'Root-pass-2'\"
+            sed -i s/Root-pass-1/Root-pass-2/ /root/.my.cnf && scp -p /root/.my.cnf n2:
+            systemctl is-active worker && corosync-cfgtool -n | grep 'LINK: 1.* connected'",
+            self.client
+        ));
+        assert_eq!(
+            ["n1", "n2"].map(|node| nodes.sql(node, "SELECT @@server_id")),
+            ["42\n", "43\n"]
+        );
+        nodes.sql("n1", "SHOW BINLOG EVENTS IN 'shop-bin.000001' LIMIT 1");
+        self.as_blog(
+            "CREATE EVENT new ON SCHEDULE EVERY 2 SECOND DO INSERT INTO ticks VALUES (NULL, 'new', @@server_id)",
+        );
+    }
+
+    /// The production profile rides out a snapshot of a virtual machine.
+    fn check_stalls(&self) {
+        let nodes = &self.nodes;
+        let state =
+            || nodes.type_there("baton history 99 --json; stonith_admin --history '*'; ssh n2 pgrep -x mariadbd");
+        let before = state();
+        for (begin, end) in [("freeze", "thaw"), ("pause", "unpause")] {
+            lab(&[begin, "n1"]);
+            std::thread::sleep(Duration::from_secs(5));
+            lab(&[end, "n1"]);
+            nodes.wait_for_writes();
+            nodes.until("n1", "baton status");
+        }
+        assert_eq!(state(), before);
+    }
+
+    /// Ends with n1 as the primary.
+    fn live(&self) {
+        let nodes = &self.nodes;
+        self.check_certificate_renewal();
+        self.check_apply_config();
+        self.check_application("n2");
+
+        nodes.reboot(&["n1", "n2"]);
+        nodes.until("n1", "systemctl is-active worker && baton status");
+        nodes.resume_client(ADDRESS);
+        nodes.type_there("baton switchover n2 --yes");
+        nodes.wait_for_writes();
+        // Fencing powers it on again.
+        lab(&["poweroff", "n2"]);
+        nodes.wait_for_writes();
+        self.check_application("n1");
+        nodes.until("n1", "baton status");
+    }
+
+    fn check_certificate_renewal(&self) {
+        let serial = "openssl s_client -starttls mysql -connect n2:3307 -CAfile /etc/mysql/baton/ca.pem -verify_hostname n2 \
+                      -verify_return_error </dev/null | openssl x509 -noout -serial";
+        let before = self.nodes.type_there(serial);
+        self.nodes.type_there("baton renew-certificates --yes");
+        assert_ne!(self.nodes.type_there(serial), before);
+        let replica = format!(
+            "{} --vertical --execute 'SHOW REPLICA STATUS' | grep 'Verify_Server_Cert: Yes'",
+            self.client
+        );
+        self.nodes.sh("n2", &replica).expect(0);
+    }
+
+    /// The rolling restart leaves n2 as the primary.
+    fn check_apply_config(&self) {
+        let (nodes, file) = (&self.nodes, "/etc/mysql/conf.d/timeouts.cnf");
+        let apply = |line: &str| format!("printf '[mysqld]\\n{line}\\n' >{file}; baton apply-config {file} --yes");
+        let told = words(&nodes.type_there(&format!("{}; [ $? = 2 ]", apply("wait_timeot = 777"))));
+        assert!(told.contains("unknown variable 'wait_timeot=777'"), "{told}");
+        nodes.sh("n2", &format!("test -e {file}")).expect(1);
+        nodes.type_there(&apply("wait_timeout = 777"));
+        for node in ["n1", "n2"] {
+            assert_eq!(nodes.sql(node, "SELECT @@global.wait_timeout"), "777\n");
+        }
+    }
+
+    fn as_blog(&self, statements: &str) -> String {
+        let login = format!(
+            "MYSQL_PWD={BLOG_PASSWORD} {} --no-defaults --user=blog --host={ADDRESS} --port=3307",
+            self.client
+        );
+        self.nodes
+            .type_there(&format!("{login} --skip-column-names blog --execute \"{statements}\""))
+    }
+
+    /// The time zone and `sql_mode` are the same, the application may create a trigger, and its enabled events run.
+    fn check_application(&self, primary: &str) {
+        let post = "INSERT INTO posts (title) VALUES ('much too long');
+            SELECT @@hostname, title, hours_ahead FROM posts ORDER BY id DESC LIMIT 1;
+            CREATE TRIGGER probe BEFORE DELETE ON posts FOR EACH ROW DO 1; DROP TRIGGER probe; DELETE FROM ticks";
+        assert_eq!(self.as_blog(post), format!("{primary}\tmuch \t9\n"));
+        assert_eq!(self.nodes.sql(primary, SETTINGS), self.settings);
+        let events =
+            "SELECT GROUP_CONCAT(DISTINCT event ORDER BY event) FROM blog.ticks HAVING MIN(server_id = @@server_id)";
+        self.nodes.until(
+            primary,
+            &format!("{} --execute '{events}' | grep -x new,old", self.client),
+        );
+    }
+
+    fn check_after_removal(&self) {
+        let nodes = &self.nodes;
+        nodes.wait_for_writes();
+        self.check_application("n1");
+        nodes.stop_client();
+        let all = format!(
+            "SELECT COUNT(*) >= {} AND COUNT(*) = MAX(id) FROM shop.orders",
+            nodes.confirmed()
+        );
+        for node in ["n1", "n2"] {
+            nodes.until(node, &format!("{} --execute '{all}' | grep -x 1", self.client));
+            assert_eq!(nodes.sql(node, SETTINGS), self.settings);
+        }
+        assert_eq!(nodes.sql("n2", "SELECT @@event_scheduler"), "OFF\n");
+        nodes.type_there("systemctl is-active worker");
+    }
+}
