@@ -102,6 +102,16 @@ fn fill(from: &mut impl Read, chunk: &mut [u8]) -> io::Result<usize> {
     Ok(length)
 }
 
+/// The last three lines that report an error, or else the last three lines. `mariadb-backup` mixes its errors with notes.
+fn last_errors(words: &str) -> String {
+    let is_error = |line: &&str| line.to_lowercase().contains("error") && !line.contains("[Note]");
+    let mut lines: Vec<&str> = words.lines().filter(is_error).collect();
+    if lines.is_empty() {
+        lines = words.lines().collect();
+    }
+    lines.split_off(lines.len().saturating_sub(3)).join(" | ")
+}
+
 /// A program that runs. It is killed when this is dropped.
 pub(crate) struct Running {
     child: Child,
@@ -135,9 +145,7 @@ impl Running {
             return Ok(());
         }
         let words = self.words.recv_timeout(STEP * 10).unwrap_or_default();
-        let last: Vec<&str> = words.lines().rev().take(3).collect();
-        let last: Vec<&str> = last.into_iter().rev().collect();
-        Err(command.failed(format!("failed with {status}: {}", last.join(" | "))))
+        Err(command.failed(format!("failed with {status}: {}", last_errors(&words))))
     }
 
     /// Ends the program in good order, or by force when time is up.
@@ -181,6 +189,18 @@ mod tests {
         let endless = Command::new("yes").pipe_to(&mut [0; 9][..], soon(), Duration::from_secs(5));
         assert!(endless.unwrap_err().to_string().contains("was interrupted"));
         assert!(Command::new("false").feed(&mut io::repeat(0), soon()).is_err());
+    }
+
+    #[test]
+    fn the_cause_is_shown_although_notes_follow_it() {
+        let words = "[ERROR] InnoDB: Error number 24 means 'Too many open files'
+[Note] InnoDB: Some operating system error numbers are described at https://mariadb.com/docs
+[Warning] InnoDB: Cannot open './many/t1098.ibd'.
+FATAL ERROR: Failed to validate first page";
+        assert_eq!(
+            last_errors(words),
+            "[ERROR] InnoDB: Error number 24 means 'Too many open files' | FATAL ERROR: Failed to validate first page"
+        );
     }
 
     #[test]

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::files::{self, helper_data, new_data};
+use super::keys::KEYRING_CONFIGS;
+use super::options::Options;
 use super::{LONGEST, Progress};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -23,10 +25,14 @@ const STEP: Duration = Duration::from_millis(500);
 const HELPER_BYTES: u64 = 300 << 20;
 /// Holds these files instead of the data directory when that is nearly full.
 const SPARE_DIRECTORY: &str = "/var/tmp/baton-clone-XXXXXX";
+/// Tells a server which keyring component to load.
+const MANIFEST: &str = "mysqld.my";
+/// The options of keyring plugins that name a file or directory. Others may be passwords, which must stay off a command line.
+const KEYRING_PATHS: [&str; 4] = ["_data", "_config", "_conf_dir", "_conf_file"];
 
 /// A server that somebody else has started may lack the plugin.
-pub(super) fn obstacle(config: &Config, from: &str) -> Result<Option<String>> {
-    let is_loaded = clone::is_loaded(&mut remote_connection(config, from, START)?)?;
+pub(super) fn obstacle(donor: &mut Connection, from: &str) -> Result<Option<String>> {
+    let is_loaded = clone::is_loaded(donor)?;
     Ok((!is_loaded)
         .then(|| format!("The server on {from} is running without MySQL's clone plugin: baton restart {from}")))
 }
@@ -86,7 +92,9 @@ fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progre
     };
     server(&["--initialize-insecure".to_owned()]).output(Deadline::after(START))?;
     let socket = helper.join("socket");
-    let options = clone::helper_options(&socket);
+    let mut options = clone::helper_options(&socket);
+    options.extend(keyring_options(&config.datadir, &Options::read(config)?));
+    copy_keyring_configuration(config, helper)?;
     let running = server(&options).tied().start()?;
     let target = new_data(&config.datadir);
     let host = config.address_of(from);
@@ -109,6 +117,31 @@ fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progre
     });
     running.stop(Deadline::after(START));
     done
+}
+
+/// The temporary server encrypts the keys of encrypted tablespaces again, with a master key that it stores in this node's keyring.
+fn keyring_options(datadir: &Path, options: &Options) -> Vec<String> {
+    let mut arguments = Vec::new();
+    for (name, value) in &options.0 {
+        if name == "early_plugin_load" || name == "plugin_dir" {
+            arguments.push(format!("--{name}={value}"));
+        } else if name.starts_with("keyring_") && KEYRING_PATHS.iter().any(|suffix| name.ends_with(suffix)) {
+            arguments.push(format!("--loose-{name}={}", datadir.join(value).display()));
+        }
+    }
+    arguments
+}
+
+/// A keyring component may be configured in the data directory.
+fn copy_keyring_configuration(config: &Config, helper: &Path) -> Result<()> {
+    for name in KEYRING_CONFIGS.into_iter().chain([MANIFEST]) {
+        let file = config.datadir.join(name);
+        if file.exists() {
+            let copy = Command::new("cp").args([&file, helper].map(|path| path.display().to_string()));
+            copy.under(&daemon::account(config)?).output(Deadline::after(START))?;
+        }
+    }
+    Ok(())
 }
 
 /// Waits until the server answers.

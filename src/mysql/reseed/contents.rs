@@ -44,6 +44,30 @@ pub(super) fn list(directory: &Path, keys: &[PathBuf]) -> Result<Vec<PathBuf>> {
     Ok(data)
 }
 
+/// The entries whose name matches a pattern: `NAME`, `*SUFFIX` or `PREFIX[0-9]*`. A schema never matches.
+pub(super) fn matching(directory: &Path, patterns: &[String]) -> Result<Vec<OsString>> {
+    let mut found = Vec::new();
+    for name in names(directory)? {
+        let text = name.to_string_lossy();
+        let matches = patterns.iter().any(|pattern| matches(pattern, &text));
+        if matches && (text.starts_with('#') || !directory.join(&name).is_dir()) {
+            found.push(name);
+        }
+    }
+    Ok(found)
+}
+
+fn matches(pattern: &str, name: &str) -> bool {
+    if let Some(suffix) = pattern.strip_prefix('*') {
+        return name.ends_with(suffix);
+    }
+    let Some(prefix) = pattern.strip_suffix("[0-9]*") else {
+        return name == pattern;
+    };
+    let rest = name.strip_prefix(prefix).unwrap_or_default();
+    rest.starts_with(|first: char| first.is_ascii_digit())
+}
+
 pub(super) fn move_all(from: &Path, to: &Path, keys: &[PathBuf]) -> Result<()> {
     for path in list(from, keys)? {
         let target = to.join(&path);

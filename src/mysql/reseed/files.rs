@@ -3,12 +3,12 @@
 //! This part runs in a process under the server's account. Whoever controls that account could put links into this directory, and
 //! root would follow them.
 
-use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::contents::{self, OWN, clear, collides, move_all, names, remove};
+use super::contents::{self, OWN, clear, collides, matching, move_all, names, remove};
+use super::layout::Location;
 use super::{FILES, keys};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -37,13 +37,15 @@ pub(super) const DISCARD: &str = "discard";
 pub(super) const EXCHANGE: &str = "exchange";
 /// Puts the old data back in their place, after that.
 pub(super) const RESTORE: &str = "restore";
-/// Puts binary logs aside that are outside of the data directory; what their names begin with follows.
+/// Puts the server's files in a [`Location`] aside.
 pub(super) const LOGS: &str = "logs";
 /// Puts these back.
 pub(super) const LOGS_BACK: &str = "logs-back";
+/// Moves the files that belong in a [`Location`] there from the data directory.
+const PLACE: &str = "place";
 /// Says that the new data are whole.
 pub(crate) const END: &str = "end";
-/// Deletes the binary logs that [`LOGS`] has just put aside.
+/// Deletes the files that [`LOGS`] has just put aside.
 pub(super) const DISCARD_LOGS: &str = "discard-logs";
 /// Renames the old data to a `before-setup-` directory, which does not block an automatic rebuild.
 pub(super) const ARCHIVE: &str = "archive";
@@ -70,35 +72,50 @@ pub(super) fn helper_data(datadir: &Path) -> PathBuf {
 /// # Errors
 /// With what the process said.
 pub(crate) fn run(config: &Config, step: &str) -> Result<()> {
-    run_at(config, step, &config.datadir)
+    let mut arguments = vec![config.datadir.display().to_string()];
+    if [DISCARD, EXCHANGE, RESTORE].contains(&step) {
+        arguments.extend(keys::find(config)?.iter().map(|key| key.display().to_string()));
+    }
+    run_with(config, step, arguments)
 }
 
 /// The same, elsewhere than in the data directory.
-pub(super) fn run_at(config: &Config, step: &str, place: &Path) -> Result<()> {
-    let place = place.display().to_string();
-    let keys = match step {
-        DISCARD | EXCHANGE | RESTORE => keys::find(config)?,
-        _ => Vec::new(),
-    };
+pub(super) fn run_at(config: &Config, step: &str, location: &Location) -> Result<()> {
+    let directory = location.directory.display().to_string();
+    run_with(config, step, [&[directory], &location.patterns[..]].concat())
+}
+
+/// Moves the new files that belong in `location` there.
+pub(super) fn place(config: &Config, location: &Location) -> Result<()> {
+    let directories = [&config.datadir, &location.directory].map(|path| path.display().to_string());
+    run_with(config, PLACE, [&directories, &location.patterns[..]].concat())
+}
+
+fn run_with(config: &Config, step: &str, arguments: Vec<String>) -> Result<()> {
     Command::new("/proc/self/exe")
-        .args(["mysql", FILES, step, &place])
-        .args(keys.iter().map(|key| key.display().to_string()))
+        .args(["mysql", FILES, step])
+        .args(arguments)
         .under(&daemon::account(config)?)
         .output(Deadline::after(LIMIT))
         .map(drop)
 }
 
-pub(super) fn main(step: &str, datadir: &Path, keys: &[PathBuf]) -> Result<()> {
+/// `arguments`: the keys in the data directory, or the patterns of a [`Location`].
+pub(super) fn main(step: &str, datadir: &Path, arguments: &[String]) -> Result<()> {
+    if let (PLACE, [target, patterns @ ..]) = (step, arguments) {
+        return move_to(datadir, target, patterns);
+    }
+    let keys: &Vec<PathBuf> = &arguments.iter().map(PathBuf::from).collect();
     let own = datadir.join(OWN);
     let done = match step {
         BEGIN => begin(datadir),
         DISCARD => discard(datadir, &own, keys),
         EXCHANGE => exchange(datadir, &own, keys),
         RESTORE => restore(datadir, &own, keys),
-        LOGS => put_logs_aside(datadir),
-        LOGS_BACK => put_logs_back(datadir),
+        LOGS => put_logs_aside(datadir, arguments),
+        LOGS_BACK => put_logs_back(datadir, arguments),
         END => end(&own),
-        DISCARD_LOGS => remove(&old_data(datadir.parent().unwrap_or(datadir))),
+        DISCARD_LOGS => remove(&old_data(datadir)),
         ARCHIVE => archive(&old_data(datadir), BEFORE_SETUP),
         AWAIT if check_whole(datadir).is_ok() => keep_old(&own)
             .and_then(|()| begin(datadir))
@@ -147,6 +164,7 @@ fn exchange(datadir: &Path, own: &Path, keys: &[PathBuf]) -> std::io::Result<()>
     let (new, old) = (new_data(datadir), old_data(datadir));
     let (leaving, arriving) = (own.join(LEAVING), own.join(ARRIVING));
     remove(&helper_data(datadir))?;
+    remove_tablespace_links(&new)?;
     if arriving.exists() {
         // Probably part of an interrupted copy, but an administrator may have restored data here since.
         move_all(datadir, &unused_name(own, INTERRUPTED), keys)?;
@@ -162,6 +180,24 @@ fn exchange(datadir: &Path, own: &Path, keys: &[PathBuf]) -> std::io::Result<()>
     remove(&new)
 }
 
+/// `mariadb-backup` puts a table with a `DATA DIRECTORY` beside its `.isl` file, which still names the donor's path. A file at that
+/// path on this node belongs to the old data.
+fn remove_tablespace_links(new: &Path) -> std::io::Result<()> {
+    for schema in names(new)?
+        .iter()
+        .map(|name| new.join(name))
+        .filter(|path| path.is_dir())
+    {
+        for name in matching(&schema, &["*.isl".to_owned()])? {
+            let link = schema.join(name);
+            if link.with_extension("ibd").exists() {
+                remove(&link)?;
+            }
+        }
+    }
+    Ok(())
+}
+
 fn restore(datadir: &Path, own: &Path, keys: &[PathBuf]) -> std::io::Result<()> {
     let old = old_data(datadir);
     clear(datadir, keys)?;
@@ -174,35 +210,44 @@ fn restore(datadir: &Path, own: &Path, keys: &[PathBuf]) -> std::io::Result<()> 
     end(own)
 }
 
-/// A server that found them would count the transactions in them as its own.
-fn put_logs_aside(base: &Path) -> std::io::Result<()> {
-    let directory = base.parent().unwrap_or(base);
+/// A server would take old binary logs for its own transactions, and old redo or undo logs would corrupt the new data.
+fn put_logs_aside(directory: &Path, patterns: &[String]) -> std::io::Result<()> {
     let old = old_data(directory);
-    // New logs begin with the same names.
+    // New logs have the same names.
     keep_old(&directory.join(OWN))?;
-    std::fs::create_dir_all(&old)?;
-    let mut logs = logs(base)?.into_iter();
-    logs.try_for_each(|name| std::fs::rename(directory.join(&name), old.join(name)))
+    for name in matching(directory, patterns)? {
+        std::fs::create_dir_all(&old)?;
+        std::fs::rename(directory.join(&name), old.join(name))?;
+    }
+    Ok(())
 }
 
 /// In place of those that have been written since.
-fn put_logs_back(base: &Path) -> std::io::Result<()> {
-    let directory = base.parent().unwrap_or(base);
-    let mut newer = logs(base)?.into_iter();
-    newer.try_for_each(|name| remove(&directory.join(name)))?;
-    move_all(&old_data(directory), directory, &[])?;
-    remove(&old_data(directory))
+fn put_logs_back(directory: &Path, patterns: &[String]) -> std::io::Result<()> {
+    let old = old_data(directory);
+    for name in matching(directory, patterns)? {
+        remove(&directory.join(name))?;
+    }
+    if old.exists() {
+        move_all(&old, directory, &[])?;
+    }
+    remove(&old)
 }
 
-/// The files whose names begin so.
-fn logs(base: &Path) -> std::io::Result<Vec<OsString>> {
-    let mut names = names(base.parent().unwrap_or(base))?;
-    let base = base.file_name().unwrap_or_default().as_encoded_bytes();
-    names.retain(|name| {
-        let rest = name.as_encoded_bytes().strip_prefix(base);
-        rest.is_some_and(|rest| rest.starts_with(b"."))
-    });
-    Ok(names)
+/// The target is usually on another file system.
+fn move_to(datadir: &Path, target: &str, patterns: &[String]) -> Result<()> {
+    std::fs::create_dir_all(target).map_err(|error| Error::file("cannot create directory", target, error))?;
+    let names = matching(datadir, patterns).map_err(|error| Error::file("cannot list", datadir, error))?;
+    if names.is_empty() {
+        return Ok(());
+    }
+    let paths = names.iter().map(|name| datadir.join(name).display().to_string());
+    let deadline = Deadline::after(LIMIT);
+    Command::new("mv")
+        .args(["-t", target, "--"])
+        .args(paths)
+        .output(deadline)?;
+    Command::new("sync").args(["-f", target]).output(deadline).map(drop)
 }
 
 fn end(own: &Path) -> std::io::Result<()> {

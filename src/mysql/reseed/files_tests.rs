@@ -4,6 +4,11 @@ fn main(step: &str, datadir: &Path) -> Result<()> {
     super::main(step, datadir, &[])
 }
 
+fn at_logs(step: &str, directory: &Path) {
+    let patterns = ["bin.[0-9]*", "bin.index", "bin.state"].map(String::from);
+    super::main(step, directory, &patterns).unwrap();
+}
+
 /// The contents of this file in each kept directory, sorted.
 fn kept_versions(datadir: &Path, file: &str) -> Vec<String> {
     let read = |kept: &PathBuf| std::fs::read_to_string(kept.join(file)).unwrap();
@@ -12,7 +17,7 @@ fn kept_versions(datadir: &Path, file: &str) -> Vec<String> {
     versions
 }
 
-fn rebuild(datadir: &Path, steps: &[&str], keys: &[PathBuf]) {
+fn rebuild(datadir: &Path, steps: &[&str], keys: &[String]) {
     main(BEGIN, datadir).unwrap();
     make(&new_data(datadir), &["ibdata1", "mysql/new"]);
     for step in steps {
@@ -66,15 +71,15 @@ fn old_data_come_back_and_none_are_deleted_unasked() {
 fn binary_logs_elsewhere_go_with_the_data() {
     let scratch = tempfile::tempdir().unwrap();
     let logs = scratch.path();
-    make(logs, &["bin.000001", "bin.index", "bin.state", "binary", "error.log"]);
-    main(LOGS, &logs.join("bin")).unwrap();
+    make(logs, &["bin.000001", "bin.index", "bin.state", "bin.err", "binary"]);
+    at_logs(LOGS, logs);
     let mut left = names(logs).unwrap();
     left.sort();
-    assert_eq!(left, ["binary", "error.log"]);
+    assert_eq!(left, ["bin.err", "binary"]);
     assert!(old_data(logs).join("bin.state").exists());
     std::fs::write(logs.join("bin.000001"), "new").unwrap();
-    main(LOGS, &logs.join("bin")).unwrap();
-    main(DISCARD_LOGS, &logs.join("bin")).unwrap();
+    at_logs(LOGS, logs);
+    at_logs(DISCARD_LOGS, logs);
     let [first] = &names(&logs.join(OWN)).unwrap()[..] else {
         panic!("the first ones are gone");
     };
@@ -89,14 +94,37 @@ fn binary_logs_elsewhere_come_back_with_the_data() {
     let scratch = tempfile::tempdir().unwrap();
     let logs = scratch.path();
     make(logs, &["bin.000001", "bin.index"]);
-    main(LOGS, &logs.join("bin")).unwrap();
+    at_logs(LOGS, logs);
     std::fs::write(logs.join("bin.000001"), "new").unwrap();
     make(logs, &["bin.000002"]);
-    main(LOGS_BACK, &logs.join("bin")).unwrap();
+    at_logs(LOGS_BACK, logs);
     let mut back = names(logs).unwrap();
     back.sort();
     assert_eq!(back, ["bin.000001", "bin.index"]);
     assert_eq!(std::fs::read(logs.join("bin.000001")).unwrap(), b"");
+}
+
+#[test]
+fn innodb_files_move_to_their_directory_and_schemas_stay() {
+    let scratch = tempfile::tempdir().unwrap();
+    let (datadir, target) = (scratch.path().join("data"), scratch.path().join("innodb"));
+    let moved = ["#innodb_redo/#ib_redo0", "undo001", "extra.ibu"];
+    make(&datadir, &[&moved[..], &["undo2024/t.ibd", "ibdata1"]].concat());
+    let arguments = [target.to_str().unwrap(), "#innodb_redo", "undo[0-9]*", "*.ibu"];
+    super::main(PLACE, &datadir, &arguments.map(String::from)).unwrap();
+    assert!(moved.iter().all(|file| target.join(file).exists()));
+    let mut left = names(&datadir).unwrap();
+    left.sort();
+    assert_eq!(left, ["ibdata1", "undo2024"]);
+}
+
+#[test]
+fn a_copied_tablespace_does_not_refer_to_a_file_of_the_old_data() {
+    let scratch = tempfile::tempdir().unwrap();
+    let datadir = scratch.path();
+    make(&new_data(datadir), &["shop/archive.isl", "shop/archive.ibd"]);
+    main(EXCHANGE, datadir).unwrap();
+    assert_eq!(names(&datadir.join("shop")).unwrap(), ["archive.ibd"]);
 }
 
 #[test]
@@ -179,7 +207,7 @@ fn keys_stay_in_place_even_inside_a_schema() {
         let scratch = tempfile::tempdir().unwrap();
         let datadir = scratch.path();
         make(datadir, &[&keys[..], &unconfigured, &["mysql/old"]].concat());
-        rebuild(datadir, steps, &keys.map(PathBuf::from));
+        rebuild(datadir, steps, &keys.map(String::from));
         for file in [&keys[..], &unconfigured, &[present]].concat() {
             assert!(datadir.join(file).exists(), "{steps:?}: {file}");
         }

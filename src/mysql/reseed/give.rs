@@ -7,7 +7,7 @@ use std::path::Path;
 
 use hmac::Mac;
 
-use super::{GIVE, LONGEST, Request, SILENCE, attribute, proof};
+use super::{GIVE, LONGEST, Request, SILENCE, attribute, error_attribute, proof, raise_open_files_limit};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -43,11 +43,14 @@ fn requests(context: &Context) -> Result<Vec<(String, Request)>> {
 }
 
 /// Sends the copy.
-pub(super) fn main(context: &Context, node: &str) -> Result<()> {
+pub(super) fn main(mut context: Context, node: &str) -> Result<()> {
     // Pacemaker kills the whole process group of an action that takes too long.
     nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
-    let config = Config::from(context)?;
-    let mut requests = requests(context)?.into_iter();
+    // This process outlives the probe that started it.
+    context.deadline = Deadline::after(LONGEST);
+    raise_open_files_limit()?;
+    let config = Config::from(&context)?;
+    let mut requests = requests(&context)?.into_iter();
     let Some((_, request)) = requests.find(|(asking, _)| asking == node) else {
         return Ok(());
     };
@@ -59,7 +62,15 @@ pub(super) fn main(context: &Context, node: &str) -> Result<()> {
     stream
         .write_all(&greeting)
         .map_err(|error| Error::os(format!("sending to {node}"), error))?;
-    backup(&config)?.pipe_to(&mut stream, Deadline::after(LONGEST), SILENCE)?;
+    if let Err(error) = backup(&config)?.pipe_to(&mut stream, Deadline::after(LONGEST), SILENCE) {
+        // Before the connection closes: the recipient looks for the reason then.
+        let report = format!("{} {}", request.fingerprint, error.to_string().replace('\n', " "));
+        let name = error_attribute(&context.instance);
+        if let Err(error) = Cluster::open(&context).and_then(|cluster| cluster.set_private(&name, &report)) {
+            log::warning(&format!("cannot tell {node} why the copy failed: {error}"));
+        }
+        return Err(error);
+    }
     // Without this last word the other side takes the copy for cut off.
     stream.conn.send_close_notify();
     stream
@@ -75,16 +86,16 @@ fn backup(config: &Config) -> Result<Command> {
     let socket = format!("--socket={}", config.socket.display());
     let datadir = format!("--datadir={}", config.datadir.display());
     let user = format!("--user={}", config.user);
+    let defaults = config
+        .config
+        .iter()
+        .map(|file| format!("--defaults-file={}", file.display()));
     Ok(Command::new("nice")
-        .args([
-            "mariadb-backup",
-            "--backup",
-            "--stream=xbstream",
-            "--target-dir=/tmp",
-            &socket,
-            &datadir,
-            &user,
-        ])
+        .args(["mariadb-backup"])
+        .args(defaults)
+        .args(["--backup", "--stream=xbstream", "--target-dir=/tmp"])
+        // The [client] group may name another host.
+        .args(["--host=localhost", &socket, &datadir, &user])
         .under(&daemon::account(config)?))
 }
 

@@ -3,36 +3,37 @@
 //! They are read from the configuration, because the server of a node that needs a rebuild often does not run.
 
 use std::path::{Component, Path, PathBuf};
-use std::time::Duration;
 
 use serde_json::Value;
 
+use super::layout;
+use super::options::{Options, Setting};
 use crate::error::Result;
 use crate::mysql::config::Config;
 use crate::mysql::config::credentials::{Credentials, Password};
 use crate::mysql::dialect::mysql::persisted;
-use crate::mysql::server::daemon;
-use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
 /// Parts of the names of options that refer to such files.
 const OPTION_WORDS: [&str; 6] = ["ssl", "key", "cert", "password", "init_file", "stopword_file"];
-const KEYRING_CONFIGS: [&str; 2] = ["component_keyring_file.cnf", "component_keyring_encrypted_file.cnf"];
+pub(super) const KEYRING_CONFIGS: [&str; 2] = ["component_keyring_file.cnf", "component_keyring_encrypted_file.cnf"];
 const DEFAULT_PLUGIN_DIRS: [&str; 2] = ["/usr/lib/mysql/plugin", "/usr/lib64/mysql/plugin"];
 const MAX_JSON_BYTES: u64 = 1 << 20;
-const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The name of an option, with underscores, and its value.
-type Setting = (String, String);
 
 /// Returns the configured files inside the data directory, relative to it.
 ///
 /// # Errors
 /// When the server cannot read its option files.
 pub(super) fn find(config: &Config) -> Result<Vec<PathBuf>> {
-    let options = daemon::configured_options(config, Deadline::after(TIMEOUT))?;
+    let options = Options::read(config)?;
     let mut paths = server_files(&config.datadir, &options);
     paths.extend(config.config.clone());
+    // Symbolic links to log directories on other disks.
+    for location in layout::locations(&config.datadir, &options) {
+        if location.is_outside(&config.datadir) {
+            paths.push(location.directory);
+        }
+    }
     paths.extend(agent_files(&config.admin));
     paths.extend(agent_files(&config.replication.credentials));
     Ok(inside(&config.datadir, &paths))
@@ -52,14 +53,8 @@ fn agent_files(credentials: &Credentials) -> Vec<PathBuf> {
     paths
 }
 
-/// `options`: in the form `--name=value --name`.
-fn server_files(datadir: &Path, options: &str) -> Vec<PathBuf> {
-    let mut settings = Vec::new();
-    for option in options.replace('\n', " ").split(" --") {
-        if let Some((name, value)) = option.split_once('=') {
-            settings.push((name.replace('-', "_"), value.trim().to_owned()));
-        }
-    }
+fn server_files(datadir: &Path, options: &Options) -> Vec<PathBuf> {
+    let mut settings = options.0.clone();
     add_persisted(&read_json(&datadir.join(persisted::FILE)), &mut settings);
     let mut paths = keyring_files(datadir);
     for directory in DEFAULT_PLUGIN_DIRS {
@@ -158,7 +153,7 @@ mod tests {
             "vault/table keys",
         ];
         assert_eq!(
-            inside(datadir, &server_files(datadir, &options)),
+            inside(datadir, &server_files(datadir, &Options::parse(&options))),
             expected.map(PathBuf::from)
         );
     }

@@ -12,20 +12,25 @@ mod contents;
 pub(crate) mod files;
 pub(crate) mod give;
 mod keys;
+mod layout;
+mod options;
 mod take;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use hmac::{Hmac, Mac};
+use nix::sys::resource::{Resource as Limit, getrlimit, setrlimit};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
+use self::layout::{Format, Location};
+use self::options::Options;
 use super::agent::host::{Host, fact};
 use super::config::{self, Config, PARAMS};
 use super::dialect::{self, Family, Product};
-use super::node::{ClusterState, Store};
+use super::node::ClusterState;
 use super::server::tables::{self, Table};
 use super::server::{connect, daemon, launch, owner};
 use super::state::{Condition, ConditionKind, Cure};
@@ -35,12 +40,12 @@ use crate::ocf::env::{Context, Env};
 use crate::ocf::log;
 use crate::sys::{self, deadline::Deadline};
 
-/// How long this node's server may take for an answer.
-const ASK: Duration = Duration::from_secs(3);
 /// After this time without a byte, the other side is given up.
 const SILENCE: Duration = Duration::from_secs(300);
 /// The longest copy.
 const LONGEST: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The most that the kernel allows unless told otherwise.
+const OPEN_FILES: u64 = 1 << 20;
 /// The hidden actions under which this binary takes part.
 const GIVE: &str = "give-copy";
 const FILES: &str = "copy-files";
@@ -71,6 +76,21 @@ fn proof(config: &Config, fingerprint: &str) -> Result<Hmac<Sha256>> {
 /// The private attribute with a [`Request`].
 fn attribute(instance: &str) -> String {
     fact(instance, "copy")
+}
+
+/// The private attribute in which a donor says why it failed: the request's fingerprint, then the error.
+fn error_attribute(instance: &str) -> String {
+    fact(instance, "copy-error")
+}
+
+/// `mariadb-backup` keeps every tablespace open, and would inherit systemd's soft limit of 1,024 files.
+fn raise_open_files_limit() -> Result<()> {
+    let failed = |errno| Error::os("raising the limit of open files", errno);
+    let (_, hard) = getrlimit(Limit::RLIMIT_NOFILE).map_err(failed)?;
+    // In a container, even root may be unable to raise the hard limit.
+    setrlimit(Limit::RLIMIT_NOFILE, OPEN_FILES, hard.max(OPEN_FILES))
+        .or_else(|_| setrlimit(Limit::RLIMIT_NOFILE, hard, hard))
+        .map_err(failed)
 }
 
 /// How much has arrived, of how much there will be.
@@ -125,31 +145,25 @@ pub(crate) fn obstacle(resource: &Resource, own_name: &str) -> Result<Option<Str
         let why = "it is a mount point, or is not owned by the server's user";
         return Ok(Some(format!("cannot move {} aside: {why}", name.display())));
     }
-    // A server that is down cannot be asked.
-    let Ok(mut connection) = connect::local_connection(&config, ASK) else {
-        return Ok(None);
-    };
-    let row = connection.row(
-        "SELECT @@innodb_data_home_dir AS data_dir, @@innodb_log_group_home_dir AS log_dir, \
-         @@innodb_undo_directory AS undo_dir",
-    )?;
-    let elsewhere = |name: &str| {
-        let path = row.text(&[name]).unwrap_or_default();
-        (path.starts_with('/') && !Path::new(path).starts_with(&config.datadir)).then(|| path.to_owned())
-    };
-    let elsewhere = ["data_dir", "log_dir", "undo_dir"].into_iter().find_map(elsewhere);
-    Ok(elsewhere.map(|path| format!("some InnoDB files are in {path} and would not be replaced")))
+    let account = daemon::account(&config)?;
+    let outside = locations_outside(&config)?;
+    Ok(outside.iter().find_map(|location| location.obstacle(&account)))
 }
 
-/// What keeps the server of `from` from sending its data.
+/// What keeps the server of `from` from sending its data, or this node from using them.
 ///
 /// # Errors
 /// When that server does not answer.
 pub(crate) fn obstacle_at(resource: &Resource, own_name: &str, from: &str) -> Result<Option<String>> {
     let (_, config) = config::of(resource, own_name, LONGEST)?;
+    let mut donor = connect::remote_connection(&config, from, SILENCE)?;
+    let format = Format::configured(&Options::read(&config)?);
+    if let Some(conflict) = format.conflict(&Format::of_server(&mut donor)?, from) {
+        return Ok(Some(conflict));
+    }
     match daemon::product(&daemon::binary(&config)?, Deadline::after(SILENCE))?.family {
         Family::MariaDb => Ok(None),
-        Family::MySql => clone::obstacle(&config, from),
+        Family::MySql => clone::obstacle(&mut donor, from),
     }
 }
 
@@ -208,6 +222,11 @@ fn fetch(
         // Pacemaker's has stopped. This one was started for a copy that was interrupted.
         daemon::stop(&config.datadir, Deadline::after(SILENCE))?;
     }
+    raise_open_files_limit()?;
+    let outside = locations_outside(config)?;
+    for location in &outside {
+        location.create(&daemon::account(config)?)?;
+    }
     files::run(config, files::BEGIN)?;
     let product = daemon::product(&daemon::binary(config)?, Deadline::after(SILENCE))?;
     if old == OldData::Discard {
@@ -222,16 +241,29 @@ fn fetch(
         // Half a copy would only take room.
         return arrived.and(files::run(config, files::BEGIN));
     }
+    install(context, config, product, old, &outside)
+}
+
+/// Puts the copy that has arrived in place of the old data.
+fn install(context: &Context, config: &Config, product: Product, old: OldData, outside: &[Location]) -> Result<()> {
+    let run_outside = |step| {
+        outside
+            .iter()
+            .try_for_each(|location| files::run_at(config, step, location))
+    };
     files::run(config, files::EXCHANGE)?;
-    let logs = logs_elsewhere(context, config)?;
-    if let Some(base) = &logs {
-        files::run_at(config, files::LOGS, base)?;
+    run_outside(files::LOGS)?;
+    if old == OldData::Discard {
+        run_outside(files::DISCARD_LOGS)?;
+    }
+    for location in layout::locations(&config.datadir, &Options::read(config)?) {
+        files::place(config, &location)?;
     }
     if product.family == Family::MySql {
         launch::forget_source(context, config)?;
         if let Err(error) = refuse_empty(&tables::not_crash_safe(&config.datadir)) {
             if old != OldData::Discard {
-                logs.map_or(Ok(()), |base| files::run_at(config, files::LOGS_BACK, &base))?;
+                run_outside(files::LOGS_BACK)?;
                 files::run(config, files::RESTORE)?;
             }
             if old == OldData::KeepForSetup {
@@ -241,10 +273,9 @@ fn fetch(
             return Err(error);
         }
     }
-    match (old, logs) {
-        (OldData::KeepForSetup, _) => files::run(config, files::ARCHIVE)?,
-        (OldData::Discard, Some(base)) => files::run_at(config, files::DISCARD_LOGS, &base)?,
-        (OldData::Keep | OldData::Discard, _) => {}
+    if old == OldData::KeepForSetup {
+        files::run(config, files::ARCHIVE)?;
+        run_outside(files::ARCHIVE)?;
     }
     files::run(config, files::END)
 }
@@ -290,10 +321,10 @@ fn make_room(config: &Config, from: &str, old: OldData, needed: u64) -> Result<(
     Ok(())
 }
 
-/// What the names of this node's binary logs begin with, where they are not among the data.
-fn logs_elsewhere(context: &Context, config: &Config) -> Result<Option<PathBuf>> {
-    let base = PathBuf::from(Host::open(context, config, None)?.record()?.binlog_base);
-    Ok(Some(base).filter(|base| base.is_absolute() && !base.starts_with(&config.datadir)))
+fn locations_outside(config: &Config) -> Result<Vec<Location>> {
+    let mut locations = layout::locations(&config.datadir, &Options::read(config)?);
+    locations.retain(|location| location.is_outside(&config.datadir));
+    Ok(locations)
 }
 
 /// MySQL copies the rows of InnoDB, and makes the tables of all other engines without any.
@@ -317,16 +348,17 @@ pub(crate) fn has_old(resource: &Resource, own_name: &str) -> Result<bool> {
     Ok(!files::kept_by_rebuilds(&config.datadir).is_empty())
 }
 
-/// All directories in which rebuilds and setup have kept data or binary logs.
+/// All directories in which rebuilds and setup have kept data or logs.
 ///
 /// # Errors
 /// When the resource's parameters are not valid.
 pub(crate) fn kept(resource: &Resource, own_name: &str) -> Result<Vec<PathBuf>> {
-    let (context, config) = config::of(resource, own_name, LONGEST)?;
-    let mut kept = files::kept_by_setup(&config.datadir);
-    kept.extend(files::kept_by_rebuilds(&config.datadir));
-    if let Ok(Some(base)) = logs_elsewhere(&context, &config) {
-        kept.extend(files::kept_by_rebuilds(base.parent().unwrap_or(&base)));
+    let (_, config) = config::of(resource, own_name, LONGEST)?;
+    let outside = locations_outside(&config).unwrap_or_default();
+    let mut kept = Vec::new();
+    for directory in std::iter::once(&config.datadir).chain(outside.iter().map(|location| &location.directory)) {
+        kept.extend(files::kept_by_setup(directory));
+        kept.extend(files::kept_by_rebuilds(directory));
     }
     Ok(kept)
 }
@@ -337,12 +369,9 @@ pub(crate) fn main(arguments: &[String]) -> Option<ExitCode> {
         (word, [node]) if word == GIVE => {
             let env = Env::from_process();
             log::open(&env, "mysql");
-            Context::new(env, PARAMS).and_then(|context| give::main(&context, node))
+            Context::new(env, PARAMS).and_then(|context| give::main(context, node))
         }
-        (word, [step, datadir, keys @ ..]) if word == FILES => {
-            let keys: Vec<PathBuf> = keys.iter().map(PathBuf::from).collect();
-            files::main(step, datadir.as_ref(), &keys)
-        }
+        (word, [step, directory, rest @ ..]) if word == FILES => files::main(step, directory.as_ref(), rest),
         _ => return None,
     };
     Some(match done {

@@ -8,7 +8,7 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::files::new_data;
-use super::{LONGEST, Progress, Request, SILENCE, attribute, proof};
+use super::{LONGEST, Progress, Request, SILENCE, attribute, error_attribute, proof};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -21,6 +21,9 @@ use crate::sys::meeting::{Accepted, Listener, PORT};
 /// How long the other node may take to begin, and how often it is called.
 const ANSWER: Duration = Duration::from_secs(15);
 const CALLS: usize = 4;
+/// How long the report of a failed donor may take to arrive. An older release sends none.
+const REPORT: Duration = Duration::from_secs(3);
+const STEP: Duration = Duration::from_millis(200);
 
 /// Unpacks a copy from `from` into the directory for new data, and makes it ready. `call` makes Pacemaker call that node's agent, and
 /// `make_room` is called once that has answered, with the bytes that there will be.
@@ -51,13 +54,17 @@ pub(super) fn take(
     drop(listener);
     cluster.delete_private(&name)?;
     let (mut stream, total) = stream?;
+    let failure = |otherwise: String| {
+        let reported = reported_error(&cluster, &context.instance, &request);
+        Error::State(reported.map_or(otherwise, |error| format!("donor {from} reports: {error}")))
+    };
     // The old data may go for it: not before something comes.
     if !stream.fill_buf().is_ok_and(|bytes| !bytes.is_empty()) {
         let text = format!(
             "donor {from} could not start the copy: for the reason, run `grep copy \
                  /var/log/pacemaker/pacemaker.log` there"
         );
-        return Err(Error::State(text));
+        return Err(failure(text));
     }
     make_room(total)?;
     let mut counted = Counted {
@@ -70,7 +77,7 @@ pub(super) fn take(
     let unpacked = unpack(config, &target)?.feed(&mut counted, Deadline::after(LONGEST));
     if let Some(how) = counted.broken {
         let megabytes = counted.progress.done / 1_000_000;
-        return Err(Error::State(format!(
+        return Err(failure(format!(
             "the copy from {from} was interrupted after {megabytes} MB ({how}): the donor's server, its host or the \
              network failed"
         )));
@@ -81,8 +88,19 @@ pub(super) fn take(
     prepare
         .under(&daemon::account(config)?)
         .tied()
-        .output(Deadline::after(LONGEST))
-        .map(drop)
+        .pipe_to(std::io::sink(), Deadline::after(LONGEST), LONGEST)
+}
+
+/// The error that the donor has published for this request.
+fn reported_error(cluster: &Cluster, instance: &str, request: &Request) -> Option<String> {
+    let find = || {
+        let reports = cluster.private_of_all(&error_attribute(instance))?;
+        let mut errors = reports
+            .iter()
+            .filter_map(|(_, report)| report.strip_prefix(&request.fingerprint));
+        Ok(errors.next().map(|error| error.trim().to_owned()))
+    };
+    Deadline::after(REPORT).poll("the donor's error", STEP, find).ok()
 }
 
 fn unpack(config: &Config, target: &Path) -> Result<Command> {

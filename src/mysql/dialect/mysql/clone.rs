@@ -48,6 +48,16 @@ pub(crate) fn settings(connection: &mut Connection) -> Result<Vec<String>> {
 pub(crate) fn fetch(connection: &mut Connection, host: &str, port: u16, login: &Login, target: &Path) -> Result<()> {
     let donor = quote(&format!("{host}:{port}"));
     connection.run(format!("SET GLOBAL clone_valid_donor_list = {donor}"))?;
+    if let Some(tls) = &login.tls {
+        // With a CA, the plugin verifies the donor's certificate.
+        let (certificate, key) = tls.identity.clone().unzip();
+        for (name, path) in [("ca", tls.ca.clone()), ("cert", certificate), ("key", key)] {
+            if let Some(path) = path {
+                let path = quote(&path.display().to_string());
+                connection.run(format!("SET GLOBAL clone_ssl_{name} = {path}"))?;
+            }
+        }
+    }
     let form = |password: &str| {
         format!(
             "CLONE INSTANCE FROM {}@{}:{port} IDENTIFIED BY {password} DATA DIRECTORY = {} REQUIRE SSL",
