@@ -5,11 +5,13 @@
 
 use super::published::Published;
 use super::xml::Element;
-use super::{Cluster, NO_SUCH, failed};
+use super::{Cluster, NO_SUCH, USAGE, failed};
 use crate::error::{Error, Result};
 
 /// What is said of an attribute that no node ever had.
 const DOES_NOT_EXIST: &str = "attribute does not exist";
+/// What Pacemaker 2.1.2 says of an attribute whose nodes have all left.
+const NO_VALUES: &str = "no host values";
 
 impl Cluster {
     /// How much this node wants to be promoted; none: it must not be, whoever prefers it. Returns whether Pacemaker was told.
@@ -92,12 +94,44 @@ impl Cluster {
         let output = tool.run(self.limit())?;
         match output.status.code() {
             Some(0) => parse(&output.stdout),
+            // Pacemaker 2.1.2 has no --output-as.
+            Some(USAGE) => self.private_of_all_as_text(name),
             Some(NO_SUCH) => Ok(Vec::new()),
             // Pacemaker 3.0.3 takes it for a wrong configuration.
             _ if output.stdout.contains(DOES_NOT_EXIST) => Ok(Vec::new()),
             _ => Err(failed(&tool, &output)),
         }
     }
+
+    fn private_of_all_as_text(&self, name: &str) -> Result<Vec<(String, String)>> {
+        let tool = self.tool("attrd_updater", &["-n", name, "-Q", "-A", "-p"]);
+        let output = tool.run(self.limit())?;
+        match output.status.code() {
+            Some(0) => parse_text(name, &output.stdout),
+            Some(NO_SUCH) => Ok(Vec::new()),
+            _ if output.stderr.contains(NO_VALUES) => Ok(Vec::new()),
+            _ => Err(failed(&tool, &output)),
+        }
+    }
+}
+
+/// Reads lines of the form `name="..." host="..." value="..."`. Nothing is escaped, and baton's values have no line breaks.
+fn parse_text(name: &str, text: &str) -> Result<Vec<(String, String)>> {
+    let prefix = format!("name=\"{name}\" host=\"");
+    let mut values = Vec::new();
+    for line in text.lines() {
+        let fields = line.strip_prefix(&prefix).and_then(|rest| rest.strip_suffix('"'));
+        let Some((host, value)) = fields.and_then(|fields| fields.split_once("\" value=\"")) else {
+            return Err(Error::Unexpected {
+                from: "attrd_updater -Q".to_owned(),
+                got: line.to_owned(),
+            });
+        };
+        if !value.is_empty() {
+            values.push((host.to_owned(), value.to_owned()));
+        }
+    }
+    Ok(values)
 }
 
 /// Reads `<attribute name= value= host=/>` elements; an attribute without a value was deleted.
@@ -125,6 +159,16 @@ mod tests {
             <attribute name="position-db" host="n3"/>
             <status code="0" message="OK"/></pacemaker-result>"#;
         assert_eq!(parse(xml).unwrap(), [("n1".to_owned(), "{\"epoch\":7}".to_owned())]);
+    }
+
+    #[test]
+    fn the_text_of_pacemaker_2_1_2_is_read_with_its_unescaped_quotes() {
+        let text = r#"name="p" host="n1" value="{"reason":"a" value="b"}"
+name="p" host="n2" value=""
+"#;
+        let expected = ("n1".to_owned(), r#"{"reason":"a" value="b"}"#.to_owned());
+        assert_eq!(parse_text("p", text).unwrap(), [expected]);
+        assert!(parse_text("p", "name=\"p\" host=\"n1\" value=\"cut off").is_err());
     }
 
     #[test]

@@ -16,6 +16,7 @@ fn what_the_only_instance_says_from_its_start_to_its_end() {
     check(&server, a_probe_gives_a_primary_the_score_back_that_pacemaker_forgot);
     check(&server, a_probe_does_not_report_what_may_be_mended_before_the_next_one);
     check(&server, a_primary_without_replicas_waits_for_nobody_and_says_so);
+    check(&server, attributes_are_read_from_pacemaker_2_1_2);
     check(&server, a_primary_that_somebody_made_read_only_fails_its_monitor);
     check(&server, a_stopped_instance_withdraws_its_score);
 }
@@ -76,6 +77,19 @@ fn a_primary_without_replicas_waits_for_nobody_and_says_so(server: &Server) {
     server.app().query_drop("INSERT INTO t (v) VALUES (815)").unwrap();
     let monitor = server.promotable().run("monitor");
     monitor.warns(8, &["no semi-sync replica is connected", "falls back to asynchronous"]);
+}
+
+/// Its `attrd_updater` has no XML output. A probe reads a request from another node, and answers it.
+fn attributes_are_read_from_pacemaker_2_1_2(server: &Server) {
+    let name = |what: &str| format!("attribute-baton-{}-{what}", server.instance);
+    let peer = server.path("cluster/n2");
+    std::fs::create_dir_all(&peer).unwrap();
+    std::fs::write(peer.join(name("check-options")), "n1 4711").unwrap();
+    let probe = server.promotable().stub("attrd_updater:2.1.2").meta("interval", "0");
+    probe.run("monitor").expect(8);
+    let reply = server.told(&name("checked-options")).unwrap();
+    assert!(reply.contains("n1 4711"), "{reply}");
+    std::fs::remove_dir_all(peer).unwrap();
 }
 
 fn a_primary_that_somebody_made_read_only_fails_its_monitor(server: &Server) {
