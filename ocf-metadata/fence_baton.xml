@@ -259,7 +259,7 @@ Backend "snmp_pdu": switched outlets of APC (rPDU, rPDU2), Tripp Lite and CyberP
 	<parameter name="cipher" unique="0" required="0">
 		<getopt mixed="--cipher=[suite]" />
 		<content type="integer" />
-		<shortdesc lang="en">Cipher suite, such as 17 or 3; default: negotiated on each call, which is slow on some BMCs (ipmi)</shortdesc>
+		<shortdesc lang="en">Cipher suite, such as 17 or 3; default: 17, or 3 if the BMC rejects 17 (ipmi)</shortdesc>
 	</parameter>
 	<parameter name="privlvl" unique="0" required="0">
 		<getopt mixed="--privlvl=[level]" />

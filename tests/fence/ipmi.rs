@@ -124,6 +124,40 @@ fn a_node_is_switched_through_its_board() {
     assert_eq!(board.orders(), "0101");
 }
 
+/// Passes packets to the board and back, except the request for its cipher suites, until nobody has asked for 5 s. Returns its port.
+fn relay_without_cipher_list(board: u16) -> u16 {
+    const GET_CHANNEL_CIPHER_SUITES: u8 = 0x54;
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    socket.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
+    let port = socket.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        let (mut packet, mut client) = ([0; 1500], None);
+        while let Ok((length, sender)) = socket.recv_from(&mut packet) {
+            // An unencrypted IPMI 2.0 message has its command at this offset.
+            let asks_for_list = packet[4..6] == [6, 0] && packet[21] == GET_CHANNEL_CIPHER_SUITES;
+            if sender.port() == board {
+                socket.send_to(&packet[..length], client.unwrap()).unwrap();
+            } else if !asks_for_list {
+                client = Some(sender);
+                socket.send_to(&packet[..length], ("127.0.0.1", board)).unwrap();
+            }
+        }
+    });
+    port
+}
+
+/// The simulator also lacks cipher suite 17.
+#[test]
+fn a_board_that_does_not_list_its_cipher_suites_needs_no_cipher_option() {
+    let board = Board::start();
+    let port = relay_without_cipher_list(board.port);
+    let options =
+        format!("action=off\nbackend=ipmi\nplug=n1\nip=127.0.0.1\nipport={port}\nusername=fence\npassword=s3cret\n");
+    let ended = fence(&[], &options);
+    assert_eq!(ended.code(), 0, "{}", ended.stderr);
+    assert_eq!(board.orders(), "0");
+}
+
 #[test]
 fn a_board_says_what_it_is_and_names_no_node() {
     let board = Board::start();

@@ -13,6 +13,11 @@ use crate::sys::deadline::Deadline;
 
 const IPMITOOL: &str = "ipmitool";
 const PORT: u16 = 623;
+/// The suites among which ipmitool chooses. Without `-C` it first asks the BMC for its list, and waits 10 s for one that ignores
+/// the question.
+const CIPHERS: [u8; 2] = [17, 3];
+/// ipmitool's words when the BMC rejects a suite. No password has been tried then.
+const REJECTED: &str = "Error in open session response";
 
 pub(super) const BACKEND: Backend = Backend {
     names: &["ipmi"],
@@ -23,7 +28,7 @@ pub(super) const BACKEND: Backend = Backend {
         FenceOption::new(
             "cipher",
             Kind::Integer("suite"),
-            "Cipher suite, such as 17 or 3; default: negotiated on each call, which is slow on some BMCs (ipmi)",
+            "Cipher suite, such as 17 or 3; default: 17, or 3 if the BMC rejects 17 (ipmi)",
         ),
         FenceOption::new(
             "privlvl",
@@ -39,6 +44,8 @@ struct Ipmi {
     host: String,
     /// How the board is reached: the same for every question.
     arguments: Vec<String>,
+    /// The suites that the BMC has not rejected, best first.
+    ciphers: Vec<u8>,
     password: String,
 }
 
@@ -53,22 +60,21 @@ impl Ipmi {
         let (ip, port) = (at.ip().to_string(), at.port().to_string());
         let user = values.text("username").unwrap_or_default();
         let level = values.choice("privlvl")?;
-        let mut arguments = vec!["-I", "lanplus", "-H", &ip, "-p", &port, "-U", user, "-L", level, "-E"];
+        let arguments = ["-I", "lanplus", "-H", &ip, "-p", &port, "-U", user, "-L", level, "-E"];
         // Suite 0 would ask for no password.
-        let cipher = values.number::<u8>("cipher", 1)?.map(|cipher| cipher.to_string());
-        if let Some(cipher) = &cipher {
-            arguments.extend(["-C", cipher]);
-        }
+        let cipher = values.number::<u8>("cipher", 1)?;
         Ok(Ipmi {
             arguments: arguments.into_iter().map(str::to_owned).collect(),
+            ciphers: cipher.map_or(CIPHERS.to_vec(), |cipher| vec![cipher]),
             password: secret::password(values, deadline)?.unwrap_or_default(),
             host,
         })
     }
 
-    fn ask(&self, question: &[&str], deadline: Deadline) -> Result<String> {
+    fn ask(&mut self, question: &[&str], deadline: Deadline) -> Result<String> {
         let command = Command::new(IPMITOOL)
             .args(&self.arguments)
+            .args(["-C".to_owned(), self.ciphers[0].to_string()])
             .args(question.iter().copied())
             .secret("IPMI_PASSWORD", &self.password);
         let output = super::answer(&command, &format!("the BMC at {}", self.host), deadline)?;
@@ -76,6 +82,10 @@ impl Ipmi {
             return Ok(output.stdout.trim().to_owned());
         }
         let said = output.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+        if said.contains(REJECTED) && self.ciphers.len() > 1 {
+            self.ciphers.remove(0);
+            return self.ask(question, deadline);
+        }
         if said.contains("Insufficient privilege") {
             return Err(Error::NoPermission {
                 what: format!("`{}` on the BMC at {}", question.join(" "), self.host),
