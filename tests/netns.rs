@@ -30,6 +30,8 @@ mod ipv6;
 mod lab;
 #[path = "netns/links.rs"]
 mod links;
+#[path = "netns/local_client.rs"]
+mod local_client;
 #[path = "netns/presence.rs"]
 mod presence;
 mod support;

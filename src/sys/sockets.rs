@@ -1,6 +1,6 @@
 //! Lists TCP sockets, and destroys some of them (SOCK_DESTROY, Linux 4.9 with CONFIG_INET_DIAG_DESTROY): man 7 sock_diag.
 //!
-//! Destroyed are the connections of one address, whose peers get a reset, and attempts of one process to connect to a host
+//! Destroyed are the connections from and to one address, whose peers get a reset, and attempts of one process to connect to a host
 //! that does not answer.
 
 use std::convert::Infallible;
@@ -24,12 +24,14 @@ const FAMILIES: [u8; 2] = [libc::AF_INET as u8, libc::AF_INET6 as u8];
 const ID_LEN: usize = 48;
 /// The position of the inode in an answer: `idiag_inode` of `struct inet_diag_msg`.
 const INODE: usize = 68;
-/// The positions of the peer's port and of the local address in the id of a socket.
+/// The positions of the peer's port, the local address and the peer's address in the id of a socket.
 const ID_PEER_PORT: usize = 2;
 const ID_SOURCE: usize = 4;
-/// The attribute with a filter program, and the only instruction in it: compare the local address.
+const ID_PEER: usize = 20;
+/// The attribute with a filter program, and the only instruction in it: compare the local address, or the peer's.
 const BYTECODE: u16 = 1;
 const COMPARE_SOURCE: u8 = 7;
+const COMPARE_PEER: u8 = 8;
 
 /// A message to or from the kernel, as bytes.
 #[derive(Clone)]
@@ -73,6 +75,8 @@ struct Socket {
 }
 
 /// Destroys every connection of the address; returns how many. A connection that has ended meanwhile is no error.
+///
+/// The sockets of local clients are destroyed too, because no reset reaches them once the address is gone.
 ///
 /// # Errors
 /// EOPNOTSUPP at once from a kernel that cannot destroy sockets; otherwise the first failure, after trying all connections.
@@ -166,7 +170,9 @@ fn list(netlink: &mut Netlink<Diag>, request: Vec<u8>) -> Result<Vec<Socket>> {
 fn sockets_of(netlink: &mut Netlink<Diag>, ip: IpAddr) -> Result<Vec<Socket>> {
     let mut found = Vec::new();
     for family in families(ip) {
-        found.extend(list(netlink, with_local_address(*family, ip))?);
+        for compare in [COMPARE_SOURCE, COMPARE_PEER] {
+            found.extend(list(netlink, with_address(*family, compare, ip))?);
+        }
     }
     // Checked once more, so that no other socket is ever destroyed.
     found.retain(|socket| socket.is_connection_of(ip));
@@ -184,7 +190,7 @@ impl Socket {
     }
 
     fn is_connection_of(&self, ip: IpAddr) -> bool {
-        self.address(ID_SOURCE) == Some(ip) && WITH_PEER.contains(&self.state)
+        [ID_SOURCE, ID_PEER].iter().any(|at| self.address(*at) == Some(ip)) && WITH_PEER.contains(&self.state)
     }
 
     fn address(&self, at: usize) -> Option<IpAddr> {
@@ -219,9 +225,9 @@ fn request(family: u8, states: u32, id: &[u8; ID_LEN]) -> Vec<u8> {
     bytes
 }
 
-/// Asks for the connections of one local address. The kernel filters them: with 50,000 connections of other addresses, reading
+/// Asks for the connections of one local or remote address. The kernel filters them: with 50,000 connections of other addresses, reading
 /// them all takes five times as long (56 ms instead of 12 ms), while the address waits to move.
-fn with_local_address(family: u8, ip: IpAddr) -> Vec<u8> {
+fn with_address(family: u8, compare: u8, ip: IpAddr) -> Vec<u8> {
     let octets = match ip {
         IpAddr::V4(ip) => ip.octets().to_vec(),
         IpAddr::V6(ip) => ip.octets().to_vec(),
@@ -234,7 +240,7 @@ fn with_local_address(family: u8, ip: IpAddr) -> Vec<u8> {
     let length = 4 + condition.len() as u16;
     // If the address matches, the kernel goes on at the end of the program, which accepts; if not, behind the end, which
     // rejects.
-    let mut program = vec![COMPARE_SOURCE, length as u8];
+    let mut program = vec![compare, length as u8];
     program.extend_from_slice(&(length + 4).to_ne_bytes());
     program.extend_from_slice(&condition);
     let mut bytes = request(
