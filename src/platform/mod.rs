@@ -1,6 +1,7 @@
 //! What depends on the distribution: packages, file locations, units, the firewall and network configuration.
 
 pub(crate) mod apt;
+pub(crate) mod deb;
 pub(crate) mod firewall;
 pub(crate) mod install;
 pub(crate) mod interfaces;
