@@ -1,0 +1,154 @@
+//! Runs the recipes of docs/backup.md on a healthy two-node cluster whose primary is n1, and leaves it so.
+
+use super::*;
+
+const PAGE: &str = include_str!("../../docs/backup.md");
+const SCRIPT: &str = "/usr/local/sbin/db-backup";
+/// Debian's percona-toolkit cannot be installed beside its MySQL, so the tool runs in a container of this image there.
+const TOOLKIT_IMAGE: &str = "baton-lab-systemd:trixie";
+const INSTALL_TOOLKIT: &str = "NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends percona-toolkit";
+const SAMPLE: &str = "CREATE DATABASE `old books`; USE `old books`;
+    CREATE TABLE titles (id INT PRIMARY KEY, cover BLOB); INSERT INTO titles VALUES (1, 0x00FF27), (2, NULL);
+    CREATE TRIGGER doubled BEFORE INSERT ON titles FOR EACH ROW SET NEW.id = NEW.id * 2;
+    CREATE PROCEDURE add_title(id INT) INSERT INTO titles VALUES (id, NULL);
+    CREATE EVENT yearly ON SCHEDULE EVERY 1 YEAR STARTS '2037-01-01' DO CALL add_title(50);
+    CREATE USER reader@localhost IDENTIFIED BY 'Reads-b00ks-daily';
+    CREATE ROLE readers; GRANT SELECT ON `old books`.titles TO readers; GRANT readers TO reader@localhost";
+const ENABLE_EVENTS: &str = "SELECT CONCAT('ALTER DEFINER=', QUOTE(SUBSTRING_INDEX(DEFINER, '@', 1)), '@',
+    QUOTE(SUBSTRING_INDEX(DEFINER, '@', -1)), ' EVENT `', EVENT_SCHEMA, '`.`', EVENT_NAME, '` ENABLE;')
+    FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'";
+
+/// The code blocks between this heading and the next one.
+fn blocks<const N: usize>(heading: &str) -> [&'static str; N] {
+    let (_, section) = PAGE.split_once(&format!("# {heading}\n")).unwrap();
+    let section = section.split("\n##").next().unwrap();
+    let fenced = section.split("```").skip(1).step_by(2);
+    let blocks: Vec<&str> = fenced.map(|block| block.split_once('\n').unwrap().1).collect();
+    blocks.try_into().unwrap()
+}
+
+/// Runs a script that may take minutes, and returns its output.
+fn shell(node: &str, script: &str) -> String {
+    finish(Command::new("docker").args(["exec", &format!("{NAME}-{node}"), "sh", "-ec", script]))
+}
+
+fn sql(node: &str, client: &str, statements: &str) -> String {
+    shell(node, &format!("{client} -Nr <<'END'\n{statements}\nEND"))
+}
+
+/// Waits until n2 has applied everything, and the cluster is healthy.
+fn await_replica(nodes: &Nodes, client: &str) {
+    sql("n1", client, "CREATE DATABASE replicated");
+    nodes.until("n2", &format!("{client} replicated -e 'DO 1'"));
+    sql("n1", client, "DROP DATABASE replicated");
+    nodes.until("n2", &format!("! {client} replicated -e 'DO 1'"));
+    nodes.until("n1", "baton status");
+    assert!(nodes.type_there("baton status || true").starts_with("n1 is primary"));
+}
+
+/// Runs the cron job on both nodes, in cron's environment. Returns the nodes that took a backup.
+fn run_backup(crontab: &str) -> Vec<&'static str> {
+    let (_, command) = crontab.split_once(" root ").unwrap();
+    let mut took_one = Vec::new();
+    for node in ["n1", "n2"] {
+        let count = || shell(node, "find /var/backups -name data.sql.gz | wc -l");
+        let before = count();
+        shell(node, &format!("env -i HOME=/root PATH=/usr/bin:/bin {command}"));
+        if count() != before {
+            took_one.push(node);
+        }
+    }
+    took_one
+}
+
+/// Reloads every application schema, so no client may be writing.
+pub(super) fn check_backup_and_restore(nodes: &Nodes, client: &str) {
+    let [script, crontab] = blocks("Nightly backup");
+    for node in ["n1", "n2"] {
+        shell(node, &format!("cat >{SCRIPT} <<'END'\n{script}END\nchmod 755 {SCRIPT}"));
+    }
+    sql("n1", client, SAMPLE);
+    let enable_events = sql("n1", client, ENABLE_EVENTS);
+    await_replica(nodes, client);
+    assert_eq!(run_backup(crontab), ["n2"]);
+    let name = shell("n2", "ls /var/backups/db");
+
+    nodes.type_there("baton standby n2 --yes");
+    assert_eq!(run_backup(crontab), ["n1"]);
+    nodes.type_there("baton unstandby n2");
+    await_replica(nodes, client);
+
+    let damage =
+        "DROP USER reader@localhost; DROP ROLE readers; USE `old books`; DELETE FROM titles; DROP TRIGGER doubled;
+        DROP PROCEDURE add_title; DROP EVENT yearly; CREATE TABLE later (id INT PRIMARY KEY)";
+    sql("n1", client, damage);
+    let copy = format!("docker cp {NAME}-n2:/var/backups/db - | docker cp - {NAME}-n1:/var/backups");
+    finish(Command::new("sh").args(["-c", &copy]));
+    for command in blocks::<2>("The whole cluster") {
+        shell("n1", &command.replace("BACKUP", name.trim()).replace("mariadb", client));
+    }
+    sql("n1", client, &format!("{enable_events} CALL `old books`.add_title(4)"));
+    await_replica(nodes, client);
+    let reader = format!("{client} --user=reader --password=Reads-b00ks-daily");
+    for node in ["n1", "n2"] {
+        let rows = sql(
+            node,
+            &reader,
+            "SET ROLE readers; SELECT id, HEX(cover) FROM `old books`.titles ORDER BY id",
+        );
+        assert_eq!(rows, "1\t00FF27\n2\tNULL\n8\tNULL\n", "{node}");
+        assert_eq!(sql(node, client, "SHOW TABLES FROM `old books`"), "titles\n", "{node}");
+    }
+    sql(
+        "n1",
+        client,
+        "DROP DATABASE `old books`; DROP USER reader@localhost; DROP ROLE readers",
+    );
+    await_replica(nodes, client);
+}
+
+pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
+    let [account, checksum, differences] = blocks("Comparing nodes");
+    let table = "CREATE DATABASE compared; USE compared; CREATE TABLE equal (id INT PRIMARY KEY, v INT);
+        CREATE TABLE drifted LIKE equal; INSERT INTO equal VALUES (1, 1); INSERT INTO drifted VALUES (1, 1)";
+    sql("n1", client, table);
+    shell("n1", &account.replace("mariadb", client));
+    await_replica(nodes, client);
+    // MySQL's super_read_only stops even root.
+    let drift = "SET sql_log_bin = 0; UPDATE compared.drifted SET v = 2";
+    if client == "mysql" {
+        let unlocked = format!("SET GLOBAL super_read_only = OFF; {drift}; SET GLOBAL super_read_only = ON");
+        sql("n2", client, &unlocked);
+    } else {
+        sql("n2", client, drift);
+    }
+
+    let port = sql("n1", client, "SELECT @@port");
+    let checksum = checksum.replace("VIRTUAL_IP", ADDRESS).replace("3306", port.trim());
+    let script = format!("{INSTALL_TOOLKIT}\n{checksum}");
+    if client == "mysql" {
+        let network = format!("--network=container:{NAME}-n1");
+        finish(Command::new("docker").args([
+            "run",
+            "--rm",
+            &network,
+            "--entrypoint=sh",
+            TOOLKIT_IMAGE,
+            "-ec",
+            &script,
+        ]));
+    } else {
+        shell("n1", &script);
+    }
+    await_replica(nodes, client);
+    assert_eq!(
+        shell("n2", &differences.replace("mariadb", client)),
+        "compared\tdrifted\n"
+    );
+    sql(
+        "n1",
+        client,
+        "DROP DATABASE compared; DROP DATABASE percona; DROP USER checksum@'%'",
+    );
+    await_replica(nodes, client);
+}
