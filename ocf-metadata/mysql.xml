@@ -225,8 +225,8 @@ for both copies, the node waits for an administrator.
 <parameter name="event_scheduler" required="0" reloadable="1">
 <longdesc lang="en">
 Whether the event scheduler runs on the primary. It is always off on the other nodes, because an event writes with its
-definer's privileges even on a read-only server. An event that was created on another primary stays disabled on this one
-until you enable it with ALTER EVENT.
+definer's privileges even on a read-only server. With this set, a new primary enables the events that were enabled on
+the previous one.
 </longdesc>
 <shortdesc lang="en">Run scheduled events on the primary</shortdesc>
 <content type="boolean" default="false"/>

@@ -69,7 +69,8 @@ impl ClusterContext {
     ) -> Result<ClusterContext> {
         let env = Env::from_process();
         let pacemaker_runs = process::named("pacemakerd").is_some();
-        let limit_of_tools = if pacemaker_runs { limit.max(LONGEST) } else { limit };
+        // A tool gets half of the time that is left.
+        let limit_of_tools = if pacemaker_runs { limit.max(2 * LONGEST) } else { limit };
         let tools = Tools::new(env.sbin_dir(), Deadline::after(limit_of_tools));
         let ((cluster, votes), configuration) = both(
             || both(|| Status::ask(&tools), || Votes::ask(&tools).ok()),
@@ -278,6 +279,7 @@ impl ClusterContext {
             &self.own_name,
             &nodes,
             self.patience,
+            if self.cluster.is_ok() { LONGEST } else { self.patience },
         )
     }
 

@@ -26,6 +26,8 @@ mod relay;
 mod semi_sync;
 #[path = "replication/sql.rs"]
 mod sql;
+#[path = "replication/table_cost.rs"]
+mod table_cost;
 #[path = "replication/transition.rs"]
 mod transition;
 
@@ -41,6 +43,8 @@ mod dead_ends;
 mod decisions;
 #[path = "replication/diverged.rs"]
 mod diverged;
+#[path = "replication/events.rs"]
+mod events;
 #[path = "replication/evidence.rs"]
 mod evidence;
 #[path = "replication/facts.rs"]

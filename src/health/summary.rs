@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use super::failover::{self, Candidate, Outcome, Prediction};
+use super::notices::notices;
 use super::problems::{Problem, problems};
 use super::service::{self, Service};
 use super::{Health, backlog};
@@ -33,6 +34,8 @@ pub(crate) struct Summary {
     pub(crate) nodes: Vec<Row>,
     /// Current problems, most important first.
     pub(crate) problems: Vec<Problem>,
+    /// Pending restarts and stopped events. They do not affect `state`.
+    pub(crate) notices: Vec<Problem>,
     #[serde(skip)]
     pub(crate) candidates: Vec<Candidate>,
 }
@@ -118,6 +121,7 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
         failover_safe,
         failover_seconds,
         problems,
+        notices: notices(context, overview),
         candidates,
         primary,
     }

@@ -27,7 +27,7 @@ pub(crate) fn print(summary: &Summary) {
             output::say_wrapped(&format!("{}: ", row.node), &backlog::progress(backlog));
         }
     }
-    for problem in &summary.problems {
+    for problem in summary.problems.iter().chain(&summary.notices) {
         output::say("");
         problem.print();
     }

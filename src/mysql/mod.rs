@@ -29,7 +29,7 @@ use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use agent::host::{self, Host};
 use agent::{actions, readings, upgrade};
 use config::Config;
-use state::FailedAction;
+use state::{FailedAction, Role};
 
 pub(crate) const AGENT: Agent = Agent {
     name: "mysql",
@@ -100,6 +100,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         Action::Demote => {
             let outcome = actions::demote::run(&resource)?;
             best_effort("add the last promotion to the history", host.note_short_epoch());
+            best_effort("record the status of the events", host.record_events().map(drop));
             Ok(outcome)
         }
         Action::Notify => actions::unreadable::notify(&host),
@@ -126,6 +127,14 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
     if !context.probe {
         best_effort("publish this node's health for crm_mon", host.show_health());
         best_effort("withdraw an old failure", host.expire_failure());
+        let role = match outcome.as_ref().map(|outcome| outcome.code) {
+            Ok(OcfCode::RunningPromoted) => Some(Role::Primary),
+            Ok(OcfCode::Success) => Some(Role::Replica),
+            _ => None,
+        };
+        if let Some(role) = role {
+            best_effort("publish this node's notices", host.update_notices(role));
+        }
     }
     if let Err(error) = host.rebuild_unasked() {
         log::warning(&format!("cannot start the automatic rebuild of this node: {error}"));

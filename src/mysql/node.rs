@@ -33,6 +33,8 @@ pub(crate) trait LocalServer {
     fn probe_disk(&self, limit: Duration) -> Result<Disk>;
     /// Publishes the size and progress of this replica's backlog for `baton status`. A failure is only logged.
     fn report_backlog(&self, server: &Server);
+    /// Gives the scheduled events the status that they had on the last primary. A failure is only logged.
+    fn restore_events(&self);
     /// Connects as the administrator. Every answer must come before the action's deadline.
     fn connect(&self) -> Result<Box<dyn Database>>;
 

@@ -104,7 +104,7 @@ fn is_about_secret(name: &str) -> bool {
     WORDS.iter().any(|word| lower.contains(word))
 }
 
-fn is_secret(name: &str) -> bool {
+pub(crate) fn is_secret(name: &str) -> bool {
     is_about_secret(name) && !is_place(name)
 }
 

@@ -28,6 +28,7 @@ pub(crate) struct Lab {
     /// The parameters of these names.
     pub(crate) loss: Cell<&'static str>,
     pub(crate) replication: Cell<&'static str>,
+    pub(crate) event_scheduler: Cell<bool>,
 }
 
 impl Lab {
@@ -61,6 +62,7 @@ impl Lab {
             primary: Cell::new(None),
             loss: Cell::new("never"),
             replication: Cell::new("semi-sync"),
+            event_scheduler: Cell::new(false),
         };
         for node in [N1, N2, N3] {
             lab.set_password(node, "replica");
@@ -134,6 +136,7 @@ impl Lab {
             .param("replication_password_file", self.password_file(node))
             .param("loss", self.loss.get())
             .param("replication", self.replication.get())
+            .param("event_scheduler", self.event_scheduler.get().to_string())
             .meta("clone_max", "3")
             .meta("promoted_max", "1")
             .instance_on(NAMES[node], &cluster)
@@ -180,7 +183,7 @@ impl Lab {
         std::fs::read_to_string(self.directory.path().join("cluster").join(path)).ok()
     }
 
-    fn attribute(&self, node: usize, name: &str) -> Option<String> {
+    pub(crate) fn attribute(&self, node: usize, name: &str) -> Option<String> {
         self.told(&format!("{}/attribute-{name}", NAMES[node]))
     }
 
@@ -223,14 +226,6 @@ impl Lab {
         let mut app = self.server(node).app();
         app.query_drop(format!("INSERT INTO t (id, v) VALUES ({id}, {id})"))
             .unwrap();
-    }
-
-    /// The same, in a transaction that looks like one of the server with this id.
-    pub(crate) fn write_as(&self, node: usize, server_id: &str, id: u64) {
-        let own = self.server(node).ask("SELECT @@server_id");
-        self.server(node).ask(&format!("SET GLOBAL server_id={server_id}"));
-        self.write(node, id);
-        self.server(node).ask(&format!("SET GLOBAL server_id={own}"));
     }
 
     /// Begins to commit a row on this node; the thread ends when the client is told how it ended.

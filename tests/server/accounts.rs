@@ -19,6 +19,9 @@ fn the_documented_privileges_suffice_for_the_life_of_a_server() {
     let scheduler = || server.ask("SELECT @@event_scheduler");
     call.run("start").expect(0);
     assert_eq!(scheduler(), "OFF");
+    if family().program == "mariadbd" {
+        server.ask("SET sql_log_bin=0; GRANT SELECT ON mysql.event TO baton@localhost");
+    }
     call.run("monitor").expect(0);
     level_10.run("validate-all").expect(0);
     call.run("promote").expect(0);

@@ -124,6 +124,8 @@ impl LocalServer for FakeNode {
     /// No decision depends on it.
     fn report_backlog(&self, _server: &Server) {}
 
+    fn restore_events(&self) {}
+
     fn connect(&self) -> Result<Box<dyn Database>> {
         self.own("connect", |world, node| observe(world, node).map(drop))?;
         Ok(Box::new(FakeDatabase {

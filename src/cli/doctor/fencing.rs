@@ -1,5 +1,6 @@
 //! Fencing: without it a lost node's database starts nowhere else. It fails in silence until the night when it is needed.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Seen;
@@ -8,6 +9,7 @@ use crate::cluster::configuration::Resource;
 use crate::cluster::xml::Element;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
+use crate::operations::fence_test;
 use crate::sys::deadline::Deadline;
 
 /// A device may have to be asked which nodes it knows.
@@ -38,7 +40,7 @@ impl Fencing {
         let tools = context.tools.with(Deadline::after(ASK));
         let ask = |arguments: &[&str]| tools.command("stonith_admin", arguments).output(tools.limit());
         let nodes = context.configuration.nodes().into_iter();
-        let devices = nodes.map(|node| Ok((node.clone(), listed(&ask(&["--list", &node])?))));
+        let devices = nodes.map(|node| Ok((node.clone(), fence_test::devices(context, &node, tools.limit())?)));
         let devices = devices.collect::<Result<_>>()?;
         let history = ask(&["--history", "*", "--output-as=xml"])?;
         let history = Element::parse(&history).map_err(|problem| Error::Unexpected {
@@ -49,6 +51,13 @@ impl Fencing {
             devices,
             attempts: attempts(&history),
         })
+    }
+
+    /// Keeps the successes in Pacemaker's history for after a restart of the cluster. A failure only costs another test.
+    pub(super) fn remember_tests(&self, context: &ClusterContext) {
+        let devices = self.devices.iter().flat_map(|(_, devices)| devices);
+        let proven: BTreeSet<String> = devices.filter(|device| self.has_proven(device)).cloned().collect();
+        let _ = fence_test::remember(context, &Vec::from_iter(proven), Deadline::after(ASK));
     }
 
     /// Whether this device has switched a node off.
@@ -69,13 +78,6 @@ impl Fencing {
         let attempts = self.attempts.iter().filter(|attempt| attempt.target == node);
         attempts.max_by_key(|attempt| &attempt.at)
     }
-}
-
-/// One device a line, and a line that counts them.
-fn listed(text: &str) -> Vec<String> {
-    let lines = text.lines().map(|line| line.trim_start_matches([' ', '*']).trim_end());
-    let names = lines.filter(|line| !line.is_empty() && !line.contains(' '));
-    names.map(str::to_owned).collect()
 }
 
 fn attempts(history: &Element) -> Vec<Attempt> {
@@ -156,8 +158,9 @@ fn unproven(context: &ClusterContext, fencing: &Fencing, device: &str) -> Option
     targets.sort_by_key(|node| *node == context.own_name);
     let target = targets.first()?;
     let text = format!(
-        "fencing device {device} is untested: it has not fenced any node since the cluster was started. To test it \
+        "fencing device {device} is untested: there is no record that it has fenced a node. To test it \
          (this reboots {target}):"
     );
-    (!fencing.has_proven(device)).then(|| Finding::degraded(text).next(format!("stonith_admin --reboot {target}")))
+    let is_tested = fencing.has_proven(device) || fence_test::is_remembered(context, device);
+    (!is_tested).then(|| Finding::degraded(text).next(format!("stonith_admin --reboot {target}")))
 }

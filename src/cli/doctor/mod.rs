@@ -1,12 +1,15 @@
 //! `baton doctor`: finds what would go wrong in a bad night, while everything still works.
 
 mod address;
+mod certificates;
+mod events;
 mod fencing;
 mod finding;
 mod host;
 mod quorum;
 mod resource;
 mod servers;
+mod settings;
 mod tuning;
 
 use std::collections::BTreeSet;
@@ -17,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::{Health, summary};
+use crate::mysql::admin::inspect;
 use crate::mysql::admin::overview::Overview;
 use crate::output::shown;
 use crate::output::{self, Colour};
@@ -87,6 +91,9 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
 
 fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
     let mut findings = host::check(context);
+    if inspect::ignores_event_scheduler(&context.resource, &context.own_name) {
+        findings.push(events::ignored_option(&context.resource.id).on(&context.own_name));
+    }
     let mut unseen = Vec::new();
     if !only_here {
         let (others, overview, fencing) = std::thread::scope(|scope| {
@@ -108,6 +115,9 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
             overview: overview.as_ref().ok(),
             fencing: fencing.and_then(Result::ok),
         };
+        if let Some(fencing) = &seen.fencing {
+            fencing.remember_tests(context);
+        }
         findings.extend(CHECKS.iter().flat_map(|check| check(&seen)));
         let current = seen.overview.map(|overview| current(context, overview));
         for finding in current.unwrap_or_default() {

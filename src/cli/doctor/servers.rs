@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::Seen;
 use super::finding::{Finding, typed};
+use super::{Seen, certificates, events, settings};
 use crate::mysql::admin::overview::{Member, Overview};
 use crate::mysql::server::tables::Table;
 
@@ -32,6 +32,10 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
             .iter()
             .filter_map(|one| wrong_clock(&one.node, one.ahead_ms, own_name)),
     );
+    let resource = &seen.context.resource;
+    found.extend(settings::check(&examined));
+    found.extend(events::check(&resource.id, overview, &examined));
+    found.extend(examined.iter().filter_map(|one| certificates::check(resource, one)));
     // Accounts and tables are replicated: they are changed where all others get it.
     let primary = overview.members.iter().find(|member| member.is_writable());
     let place = primary.map_or(own_name.as_str(), |member| member.node.as_str());

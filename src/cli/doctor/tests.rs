@@ -239,16 +239,15 @@ fn fencing_must_reach_every_node_and_have_worked() {
     unable.devices[2].1.clear();
     finds(&examine(HEALTHY, THREE, unable), "can fence n3", "--list n3");
 
-    let never = Fencing {
+    let never = || Fencing {
         attempts: Vec::new(),
         ..proven()
     };
+    let remembered = r#"<nvpair name="baton-fencing-tested-fence" value="true"/></cluster_property_set>"#;
+    let restarted = HEALTHY.replace("</cluster_property_set>", remembered);
+    assert_eq!(examine(&restarted, THREE, never()), []);
     // Not the primary.
-    finds(
-        &examine(HEALTHY, THREE, never),
-        "has not fenced any node",
-        "--reboot n2",
-    );
+    finds(&examine(HEALTHY, THREE, never()), "is untested", "--reboot n2");
 
     let mut failed = proven();
     failed.attempts.push(attempt("n2", false, "2026-08-03 14:05:00"));

@@ -12,7 +12,9 @@ use crate::mysql::config::{self, Config};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::node::ClusterState;
 use crate::mysql::server::observe;
-use crate::mysql::state::{AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Request, Seen, Server};
+use crate::mysql::state::{
+    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Notices, Request, Seen, Server,
+};
 use crate::mysql::stored;
 use crate::ocf::env::Context;
 use crate::sys::deadline::Deadline;
@@ -29,10 +31,11 @@ struct Reports {
     conditions: BTreeMap<String, Condition>,
     backlogs: BTreeMap<String, Backlog>,
     failures: BTreeMap<String, ActionFailure>,
+    notices: BTreeMap<String, Notices>,
 }
 
 impl Overview {
-    /// `patience` is how long a server may take to respond.
+    /// `patience` is how long a server may take to respond, and `tool_limit` the same for Pacemaker.
     ///
     /// # Errors
     /// When the resource's parameters are not valid.
@@ -42,8 +45,10 @@ impl Overview {
         own_name: &str,
         nodes: &[String],
         patience: Duration,
+        tool_limit: Duration,
     ) -> Result<Overview> {
-        let (context, config) = config::of(resource, own_name, 2 * patience)?;
+        // A tool gets half of the time that is left.
+        let (context, config) = config::of(resource, own_name, 2 * tool_limit)?;
         let epoch = stored::epoch(configuration, &resource.id).unwrap_or_default();
         let ask = |node: &String| {
             if node == own_name {
@@ -74,15 +79,21 @@ impl Overview {
 
 fn reports(context: &Context, config: &Config) -> Result<Reports> {
     let host = || Host::open(context, config, None);
-    let ((statuses, backlogs), (conditions, failures)) = both(
+    let ((statuses, backlogs), (conditions, (failures, notices))) = both(
         || both(|| host()?.acker_statuses(), || host()?.backlogs()),
-        || both(|| host()?.conditions(), || host()?.failures()),
+        || {
+            both(
+                || host()?.conditions(),
+                || both(|| host()?.failures(), || host()?.notices()),
+            )
+        },
     );
     Ok(Reports {
         statuses: statuses?,
         conditions: conditions?,
         backlogs: backlogs.unwrap_or_default(),
         failures: failures.unwrap_or_default(),
+        notices: notices.unwrap_or_default(),
     })
 }
 
@@ -90,6 +101,7 @@ fn add_reports(member: &mut Member, reports: &mut Reports, epoch: Option<&Epoch>
     let node = &member.node;
     member.condition = reports.conditions.remove(node).or(member.condition.take());
     member.failure = reports.failures.remove(node);
+    member.notices = reports.notices.remove(node).unwrap_or_default();
     if member.server.as_ref().is_ok_and(|it| !it.gtids.pending().is_empty()) {
         member.backlog = reports.backlogs.remove(node);
     }
@@ -182,6 +194,7 @@ pub(super) fn silent(node: &str, error: String, access: Access) -> Member {
         condition: None,
         failure: None,
         backlog: None,
+        notices: Notices::default(),
     }
 }
 

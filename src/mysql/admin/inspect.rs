@@ -1,5 +1,6 @@
 //! What an administrator's commands ask beyond an [`Overview`]: all that no action has the time for.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -9,24 +10,31 @@ use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::agent::actions::validate;
 use crate::mysql::config;
+use crate::mysql::config::credentials::Tls;
 use crate::mysql::dialect::account::{self, Duty};
-use crate::mysql::dialect::{listing, logs};
+pub(crate) use crate::mysql::dialect::variables::{Expiry, is_shared};
+use crate::mysql::dialect::{listing, logs, variables};
 use crate::mysql::gtid::Position;
 use crate::mysql::server::tables::{self, Table};
-use crate::mysql::server::{connect, launch};
+use crate::mysql::server::{connect, daemon, launch};
 use crate::sys::clock;
+use crate::sys::deadline::Deadline;
 
 /// How long a server may take for an answer.
 const ASK: Duration = Duration::from_secs(2);
 
 /// One server, asked with the account that its replicas use.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Examination {
     pub(crate) node: String,
     /// How far its clock is ahead of this node's.
     pub(crate) ahead_ms: i128,
     /// The statement that gives the account what it lacks.
     pub(crate) missing_grant: Option<String>,
+    pub(crate) variables: BTreeMap<String, String>,
+    /// Of the system time zone, in January and in July, in minutes.
+    pub(crate) utc_offsets: Vec<i64>,
+    pub(crate) certificate: Option<Expiry>,
 }
 
 /// What the resource finds on this node.
@@ -76,6 +84,18 @@ impl Host {
 pub(crate) fn listings(resource: &Resource, own_name: &str) -> Result<Vec<(&'static str, String)>> {
     let (_, config) = config::of(resource, own_name, ASK)?;
     Ok(listing::all(&mut connect::local_connection(&config, ASK)?))
+}
+
+/// Whether this node's option files enable the event scheduler, and the resource does not.
+pub(crate) fn ignores_event_scheduler(resource: &Resource, own_name: &str) -> bool {
+    let Ok((_, config)) = config::of(resource, own_name, ASK) else {
+        return false;
+    };
+    if config.event_scheduler || !resource.is_promotable() {
+        return false;
+    }
+    let options = daemon::configured_options(&config, Deadline::after(ASK));
+    options.is_ok_and(|options| variables::enables_event_scheduler(&options))
 }
 
 impl Overview {
@@ -147,11 +167,31 @@ impl Overview {
         let theirs = account::clock(&mut connection)?;
         let ours = clock::unix_millis();
         let version = member.version().unwrap_or_default();
+        let global = variables::global(&mut connection)?;
+        let mut certificate = variables::certificate_expiry(&mut connection)?;
+        if certificate.is_none() && global.get("have_ssl").is_some_and(|has| has == "YES") {
+            certificate = self.certificate_over_tls(&member.node);
+        }
         Ok(Examination {
             node: member.node.clone(),
             ahead_ms: i128::from(theirs) - ours,
             missing_grant: account::missing_grant(&mut connection, version, Duty::Replicate)?,
+            variables: global,
+            utc_offsets: variables::utc_offsets(&mut connection)?,
+            certificate,
         })
+    }
+
+    /// For a MariaDB server whose replicas do not use TLS.
+    fn certificate_over_tls(&self, node: &str) -> Option<Expiry> {
+        let mut config = self.config.clone();
+        config.replication.credentials.tls.get_or_insert(Tls {
+            ca: None,
+            verify: false,
+            identity: None,
+        });
+        let mut connection = connect::remote_connection(&config, node, ASK).ok()?;
+        variables::certificate_expiry(&mut connection).ok()?
     }
 
     /// What is wrong with the accounts of this node's server. Accounts are replicated: one server speaks for all.
@@ -160,7 +200,12 @@ impl Overview {
         let Some(version) = version else { return Vec::new() };
         let grant = || -> Result<Option<String>> {
             let mut connection = connect::local_connection(&self.config, ASK)?;
-            let grant = account::missing_grant(&mut connection, version, Duty::Administer)?;
+            let duty = if self.config.event_scheduler {
+                Duty::AdministerWithEvents
+            } else {
+                Duty::Administer
+            };
+            let grant = account::missing_grant(&mut connection, version, duty)?;
             Ok(grant.map(|grant| format!("the agent's database account (admin_user) lacks privileges: {grant}")))
         };
         let writers = validate::writing_accounts(&self.config).map(|reason| reason.map(|reason| reason.to_string()));

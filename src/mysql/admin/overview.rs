@@ -12,7 +12,7 @@ use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
 use crate::mysql::state::{AckerStatus, Epoch, Link, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
-    ActionFailure, Backlog, Condition, ConditionKind, Cure, FailedAction, LongTransaction,
+    ActionFailure, Backlog, Condition, ConditionKind, Cure, FailedAction, LongTransaction, Notices,
 };
 
 pub(crate) struct Overview {
@@ -42,6 +42,7 @@ pub(crate) struct Member {
     pub(crate) failure: Option<ActionFailure>,
     /// What its agent measured last, unless the applier has caught up since.
     pub(crate) backlog: Option<Backlog>,
+    pub(crate) notices: Notices,
 }
 
 /// What other nodes get when they log in to a server. Its own node knows more, but must reach the same verdict.
@@ -187,7 +188,12 @@ impl Overview {
 
     /// How long commits wait before the primary falls back to asynchronous replication.
     pub(crate) fn alone_after(&self) -> Duration {
-        self.config.alone_after
+        self.config.policy.alone_after
+    }
+
+    /// Whether the resource has the primary run the event scheduler.
+    pub(crate) fn runs_events(&self) -> bool {
+        self.config.event_scheduler
     }
 
     /// The name of the command-line client that comes with these servers.

@@ -57,6 +57,8 @@ pub(crate) struct Policy {
     pub(crate) semi_sync: bool,
     pub(crate) loss: Loss,
     pub(crate) max_lag: Duration,
+    /// How long commits wait for an acknowledgement before the primary runs alone.
+    pub(crate) alone_after: Duration,
 }
 
 impl Policy {
@@ -106,8 +108,6 @@ pub(crate) struct Config {
     pub(crate) rebuilds: bool,
     /// Whether the primary runs events.
     pub(crate) event_scheduler: bool,
-    /// How long commits wait for an acknowledgement before the primary runs alone.
-    pub(crate) alone_after: Duration,
     /// How long a promotion may make no progress; none: until its timeout.
     pub(crate) apply_stall_timeout: Option<Duration>,
     /// How long a server may take for an answer before its monitor fails.
@@ -172,12 +172,12 @@ impl Config {
                     Loss::Never
                 },
                 max_lag: time("max_lag")?,
+                alone_after: time("alone_after")?,
             },
             trusted: words("trusted_accounts"),
             reader_attribute: params.text("reader_attribute").map(str::to_owned),
             rebuilds: text("on_divergence") == "rebuild",
             event_scheduler: params.boolean("event_scheduler")?,
-            alone_after: time("alone_after")?,
             apply_stall_timeout: params.time("apply_stall_timeout")?,
             hang_timeout: time("hang_timeout")?,
             write_timeout: time("write_timeout")?,

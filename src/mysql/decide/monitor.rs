@@ -165,7 +165,7 @@ fn primary_weakness(server: &Server, policy: Policy) -> Option<Reason> {
         _ if !policy.semi_sync => None,
         _ if semi_sync.most == 0 => None,
         0 if semi_sync.source_enabled => Some(Reason::SemiSyncChanged),
-        needed if needed == 0 || semi_sync.clients == 0 => Some(Reason::Alone),
+        needed if needed == 0 || semi_sync.clients == 0 => Some(Reason::Alone(policy.alone_after)),
         needed if semi_sync.clients < needed => Some(Reason::TooFewAckers {
             needed,
             clients: semi_sync.clients,

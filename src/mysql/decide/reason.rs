@@ -63,10 +63,10 @@ pub(crate) enum Reason {
     #[error("commits wait for {needed} acknowledgements, but only {clients} semi-sync replicas are connected")]
     TooFewAckers { needed: usize, clients: usize },
     #[error(
-        "no semi-sync replica is connected: commits wait for at most alone_after, then the primary falls back to \
-         asynchronous replication"
+        "no semi-sync replica is connected: commits wait for at most {} s (alone_after), then the primary falls back \
+         to asynchronous replication", .0.as_secs_f64()
     )]
-    Alone,
+    Alone(Duration),
     #[error(
         "the primary's semi-sync settings were changed outside the cluster: transactions committed since may exist \
          only on this node (expected: wait point AFTER_SYNC, timeout {NO_FALLBACK_MS}, and waiting even without \
@@ -261,7 +261,7 @@ impl Reason {
                 Reason::AgentRefused(_) => ConditionKind::AdminRefused,
                 Reason::ApplierBlocked(_) => ConditionKind::ApplierBlocked,
                 Reason::ReceiverFailed(_) => ConditionKind::ReceiverFailed,
-                Reason::Alone | Reason::TooFewAckers { .. } => ConditionKind::TooFewReplicas,
+                Reason::Alone(_) | Reason::TooFewAckers { .. } => ConditionKind::TooFewReplicas,
                 Reason::WritesLocked => ConditionKind::WritesLocked,
                 _ => ConditionKind::Other,
             },

@@ -32,6 +32,7 @@ pub(crate) const POLICY: Policy = Policy {
     semi_sync: true,
     loss: Loss::Never,
     max_lag: Duration::from_secs(60),
+    alone_after: Duration::from_secs(20),
 };
 
 pub(crate) fn list(text: &str) -> Position {

@@ -1,6 +1,6 @@
 //! What an account may do, and what docs/manual-setup.md says that it must be able to do. All server families answer this query.
 
-use super::{Family, Product};
+use super::{Family, Product, Version};
 use crate::error::Result;
 use crate::mysql::connection::Connection;
 
@@ -9,7 +9,12 @@ use crate::mysql::connection::Connection;
 pub(crate) enum Duty {
     Replicate,
     Administer,
+    /// Also enables the events of other definers.
+    AdministerWithEvents,
 }
+
+/// From here on, MySQL has SET_ANY_DEFINER instead of SET_USER_ID.
+const ANY_DEFINER: Version = Version(8, 2, 0);
 
 /// There is always one row at least. Others' privileges are visible to an account that may read the system tables.
 const PRIVILEGES: &str = "SELECT GRANTEE AS grantee, PRIVILEGE_TYPE AS privilege FROM information_schema.USER_PRIVILEGES \
@@ -20,7 +25,7 @@ const CLOCK: &str = "SELECT CAST(1000 * UNIX_TIMESTAMP(NOW(6)) AS SIGNED) AS mil
 const fn needed(family: Family, duty: Duty) -> &'static [&'static str] {
     match (family, duty) {
         (Family::MariaDb, Duty::Replicate) => &["REPLICATION SLAVE", "SLAVE MONITOR", "PROCESS"],
-        (Family::MariaDb, Duty::Administer) => &[
+        (Family::MariaDb, Duty::Administer | Duty::AdministerWithEvents) => &[
             "SUPER",
             "RELOAD",
             "PROCESS",
@@ -37,7 +42,7 @@ const fn needed(family: Family, duty: Duty) -> &'static [&'static str] {
             "CONNECTION_ADMIN",
             "BACKUP_ADMIN",
         ],
-        (Family::MySql, Duty::Administer) => &[
+        (Family::MySql, Duty::Administer | Duty::AdministerWithEvents) => &[
             "RELOAD",
             "PROCESS",
             "REPLICATION CLIENT",
@@ -52,8 +57,16 @@ const fn needed(family: Family, duty: Duty) -> &'static [&'static str] {
 }
 
 /// The privileges that an account of this server lacks.
-fn missing(family: Family, duty: Duty, held: &[&str]) -> Vec<&'static str> {
-    let mut missing = needed(family, duty).to_vec();
+fn missing(product: Product, duty: Duty, held: &[&str]) -> Vec<&'static str> {
+    let mut missing = needed(product.family, duty).to_vec();
+    if duty == Duty::AdministerWithEvents {
+        missing.push("EVENT");
+        missing.push(match product.family {
+            Family::MariaDb => "SET USER",
+            Family::MySql if product.version < ANY_DEFINER => "SET_USER_ID",
+            Family::MySql => "SET_ANY_DEFINER",
+        });
+    }
     missing.retain(|needed| !held.contains(needed));
     missing
 }
@@ -62,7 +75,7 @@ fn missing(family: Family, duty: Duty, held: &[&str]) -> Vec<&'static str> {
 pub(crate) fn missing_grant(connection: &mut Connection, version: &str, duty: Duty) -> Result<Option<String>> {
     let rows = connection.rows(PRIVILEGES)?;
     let held: Vec<&str> = rows.iter().filter_map(|row| row.get(&["privilege"])).collect();
-    let missing = missing(Product::identify(version)?.family, duty, &held);
+    let missing = missing(Product::identify(version)?, duty, &held);
     let account = rows.first().and_then(|row| row.get(&["grantee"]));
     Ok(account
         .filter(|_| !missing.is_empty())
@@ -81,10 +94,16 @@ mod tests {
     #[test]
     fn what_an_account_lacks_depends_on_the_server() {
         let held = ["RELOAD", "PROCESS", "REPLICATION CLIENT", "REPLICATION SLAVE"];
+        let [mysql, mariadb] = ["8.4.2", "11.8.6-MariaDB"].map(|version| Product::identify(version).unwrap());
         assert_eq!(
-            missing(Family::MySql, Duty::Replicate, &held),
+            missing(mysql, Duty::Replicate, &held),
             ["CONNECTION_ADMIN", "BACKUP_ADMIN"]
         );
-        assert_eq!(missing(Family::MariaDb, Duty::Replicate, &held), ["SLAVE MONITOR"]);
+        assert_eq!(missing(mariadb, Duty::Replicate, &held), ["SLAVE MONITOR"]);
+        let held = needed(Family::MySql, Duty::Administer);
+        assert_eq!(
+            missing(mysql, Duty::AdministerWithEvents, held),
+            ["EVENT", "SET_ANY_DEFINER"]
+        );
     }
 }

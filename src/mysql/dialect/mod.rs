@@ -4,6 +4,7 @@
 
 pub(crate) mod account;
 pub(crate) mod applier;
+pub(crate) mod events;
 pub(crate) mod listing;
 pub(crate) mod logs;
 pub(crate) mod mariadb;
@@ -15,6 +16,7 @@ mod source;
 mod status;
 pub(crate) mod table;
 pub(crate) mod tuning;
+pub(crate) mod variables;
 
 use serde::{Deserialize, Serialize};
 

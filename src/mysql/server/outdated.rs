@@ -16,6 +16,11 @@ pub(crate) fn setting(config: &Config, server: &Process, link: Option<&Link>) ->
     program(config, &server.arguments()).or_else(|| replication(config, link?))
 }
 
+/// The server's program file, if it was replaced or deleted since the server started.
+pub(crate) fn replaced_binary(server: &Process) -> Option<String> {
+    Some(server.program()?.to_str()?.strip_suffix(" (deleted)")?.to_owned())
+}
+
 /// Compares the command line, unless a person started the server.
 fn program(config: &Config, given: &[String]) -> Option<String> {
     if !given.iter().any(|argument| argument.starts_with("--datadir=")) {

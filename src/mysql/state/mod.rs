@@ -4,10 +4,12 @@
 
 mod backlog;
 mod condition;
+mod events;
 pub(crate) mod format;
 pub(crate) mod format1;
 #[cfg(test)]
 mod format_tests;
+mod notices;
 mod record;
 mod sample;
 mod semi_sync;
@@ -21,6 +23,8 @@ use super::gtid::{GtidState, Position};
 use crate::sys::process::Process;
 pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
 pub(crate) use condition::{ActionFailure, Condition, ConditionKind, Cure, FailedAction};
+pub(crate) use events::{Event, EventStatus, RecordedEvents};
+pub(crate) use notices::{Notices, StoppedEvent};
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role};
 pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};
 pub(crate) use semi_sync::{NO_FALLBACK_MS, SemiSync};

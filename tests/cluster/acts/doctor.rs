@@ -3,7 +3,7 @@
 use super::Act;
 use crate::family::{Family, Words, both};
 use crate::lab::Fault::PowerOff;
-use crate::script::Expect::{NoFailover, Prints, Whole};
+use crate::script::Expect::{NoFailover, Prints, Verdict, Whole};
 use crate::script::Step::{self, Cluster, Expect, Hit, In, Shell, Sql};
 use crate::script::Who::{Primary, Replica};
 
@@ -21,6 +21,9 @@ const ALSO_AT_BOOT: Words = both(
     "mkdir -p /etc/network && \
      echo address $(crm_resource --resource db-ip --get-parameter ip) >/etc/network/interfaces",
 );
+/// What a package upgrade does to the running server's program.
+const REPLACE_PROGRAM: Words =
+    both("program=$(readlink -f /usr/sbin/mysqld) && cp -p $program $program.new && mv $program.new $program");
 const PLANTED: &str = "crm_resource --resource fence --set-parameter password --parameter-value pl4nted && \
                        crm_resource --resource fence --delete-parameter password";
 const REPORT: &str = "cd /tmp && rm -f r.tar.gz && baton report r.tar.gz; stat --format 'mode %a' r.tar.gz; \
@@ -45,6 +48,12 @@ pub(super) const ACTS: &[Act] = &[
         story: "a replica loses power, and mistakes are planted; baton doctor finds them, and mends what is safe",
         bound: 5,
         script: &[
+            Shell(Replica, REPLACE_PROGRAM),
+            Expect(Verdict(&[
+                r#""state":"fine""#,
+                "a restart is pending",
+                "baton restart {replica}",
+            ])),
             Hit(Replica, PowerOff),
             Expect(NoFailover(5)),
             Expect(Whole),
@@ -53,7 +62,11 @@ pub(super) const ACTS: &[Act] = &[
                 "baton doctor",
                 &[both("No problems found."), both("exit status 0")],
             )),
+            Expect(Verdict(&[r#""notices":[]"#])),
+            Cluster("crm_attribute --name baton-fencing-tested-fence --query"),
             Cluster("crm_attribute --name no-quorum-policy --update ignore"),
+            Sql(Replica, both("SET GLOBAL div_precision_increment = 9")),
+            Sql(Primary, both("SET GLOBAL event_scheduler = ON")),
             Shell(Primary, ENABLE_UNIT),
             Shell(Primary, ALSO_AT_BOOT),
             Sql(
@@ -70,6 +83,11 @@ pub(super) const ACTS: &[Act] = &[
                     both("is also configured in /etc/network/interfaces, line 1"),
                     both("{primary}: a host crash may lose committed transactions"),
                     both("ALTER TABLE `app`.`old` ENGINE=InnoDB"),
+                    both("div_precision_increment is"),
+                    both("4 on {primary}"),
+                    both("9 on {replica}"),
+                    both("baton apply-config FILE"),
+                    both("--set-parameter event_scheduler --parameter-value true"),
                     both("exit status 2"),
                 ],
             )),
@@ -77,6 +95,8 @@ pub(super) const ACTS: &[Act] = &[
             Cluster("crm_attribute --name no-quorum-policy --update stop"),
             Shell(Primary, both("rm /etc/network/interfaces")),
             Sql(Primary, both("SET GLOBAL sync_binlog = 1; DROP TABLE app.old")),
+            Sql(Replica, both("SET GLOBAL div_precision_increment = DEFAULT")),
+            Sql(Primary, both("SET GLOBAL event_scheduler = OFF")),
             Expect(Prints(
                 Primary,
                 "baton doctor",

@@ -228,10 +228,11 @@ fn open(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candid
         database.disable_semi_sync()?;
     }
     database.enable_writes()?;
-    if resource.config.event_scheduler
-        && let Err(error) = database.run_events(true)
-    {
-        log::error(&format!("cannot enable the event scheduler on this primary: {error}"));
+    if resource.config.event_scheduler {
+        resource.server.restore_events();
+        if let Err(error) = database.run_events(true) {
+            log::error(&format!("cannot enable the event scheduler on this primary: {error}"));
+        }
     }
     verify(&database.observe()?, required)
 }

@@ -36,6 +36,18 @@ pub(super) fn json(value: &impl Serialize) -> Result<String> {
     serde_json::to_string(value).map_err(|error| Error::State(format!("cannot write a value as JSON: {error}")))
 }
 
+/// For values with names that a database user has chosen: XML, and thus the CIB, cannot hold every character.
+pub(super) fn ascii_json(value: &impl Serialize) -> Result<String> {
+    let mut text = String::new();
+    for unit in json(value)?.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte @ ..0x7f) => text.push(byte.into()),
+            _ => text += &format!("\\u{unit:04x}"),
+        }
+    }
+    Ok(text)
+}
+
 impl Host<'_> {
     pub(super) fn fact(&self, what: &str) -> String {
         fact(self.instance(), what)

@@ -69,6 +69,12 @@ impl LocalServer for Host<'_> {
         }
     }
 
+    fn restore_events(&self) {
+        if let Err(error) = self.restore_event_status() {
+            log::error(&format!("cannot restore the status of the scheduled events: {error}"));
+        }
+    }
+
     fn connect(&self) -> Result<Box<dyn Database>> {
         let database = connect::local(self.config, self.patience.min(self.context.deadline.remaining()))?;
         Ok(database)

@@ -227,7 +227,7 @@ fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> Result
     if standstill.is_empty() || lasts.is_zero() {
         return Ok(false);
     }
-    if lasts >= resource.config.alone_after {
+    if lasts >= resource.config.policy.alone_after {
         log::warning(&format!("commits have been blocked for {} s", lasts.as_secs()));
         return Ok(true);
     }

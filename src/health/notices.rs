@@ -1,0 +1,58 @@
+//! What an administrator should act on, although the service and a failover work. A notice does not change the state.
+
+use super::problems::Problem;
+use crate::context::ClusterContext;
+use crate::mysql::admin::overview::{Notices, Overview};
+
+pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Problem> {
+    let mut found = Vec::new();
+    let mut outdated = Vec::new();
+    for member in &overview.members {
+        // The agent of a stopped server does not withdraw its notices.
+        if !context.runs_on(&context.resource.id, &member.node) {
+            continue;
+        }
+        if let Some(binary) = &member.notices.replaced_binary {
+            outdated.push((member.node.as_str(), binary));
+        }
+        if member.is_writable() {
+            for text in [stopped_events(&member.notices), unrecorded_events(&member.notices)] {
+                found.extend(text.map(|text| Problem::on(&member.node, text, Some("baton doctor".to_owned()))));
+            }
+        }
+    }
+    for (node, binary) in &outdated {
+        let text = format!(
+            "a restart is pending: {binary} was replaced, for example by a package upgrade, and the server still runs \
+             the old program"
+        );
+        let next = match outdated.len() {
+            1 => format!("baton restart {node}"),
+            _ => "baton restart".to_owned(),
+        };
+        found.push(Problem::on(node, text, Some(next)));
+    }
+    found
+}
+
+pub(crate) fn stopped_events(notices: &Notices) -> Option<String> {
+    let names: Vec<&str> = notices.stopped_events.iter().map(|event| event.name.as_str()).collect();
+    if names.is_empty() {
+        return None;
+    }
+    let more = match notices.stopped_event_count.saturating_sub(names.len()) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    Some(format!(
+        "these events do not run, because they are replica-side disabled on the primary: {}{more}",
+        names.join(", ")
+    ))
+}
+
+pub(crate) fn unrecorded_events(notices: &Notices) -> Option<String> {
+    let error = notices.events_error.as_ref()?;
+    Some(format!(
+        "events may stop at the next failover, because the agent cannot record which ones are enabled: {error}"
+    ))
+}

@@ -1,0 +1,87 @@
+//! Publishes this node's [`Notices`]. They cannot be its condition, which makes the cluster degraded.
+
+use std::collections::BTreeMap;
+
+use super::Host;
+use super::cluster::ascii_json;
+use crate::error::{Error, Result};
+use crate::mysql::dialect::{events, is_denied};
+use crate::mysql::node::LocalServer;
+use crate::mysql::server::outdated;
+use crate::mysql::state::{EventStatus, Liveness, Notices, Role, StoppedEvent, format};
+use crate::ocf::log;
+use crate::sys::files;
+
+/// The attribute, and the mark that saves a node without notices from calling Pacemaker.
+const NOTICES: &str = "notices";
+/// How many stopped events are named.
+const NAMED: usize = 5;
+
+impl Host<'_> {
+    /// Called by each monitor that finds the server working in this role.
+    pub(crate) fn update_notices(&self, role: Role) -> Result<()> {
+        let mut notices = match role {
+            Role::Primary => self.check_events(),
+            Role::Replica => Notices::default(),
+        };
+        if let Liveness::Running(server) = self.liveness()? {
+            notices.replaced_binary = outdated::replaced_binary(&server);
+        }
+        if notices != Notices::default() {
+            let text = ascii_json(&format::versioned(&notices))?;
+            if !self.is_marked(NOTICES, "")? {
+                self.mark_as(NOTICES, "")?;
+            }
+            return self.tell(|cluster| cluster.publish_private(&self.fact(NOTICES), Some(&text)).map(drop));
+        }
+        if self.is_marked(NOTICES, "")? {
+            self.tell(|cluster| cluster.reset_private(&self.fact(NOTICES)))?;
+            files::remove(&self.mark(NOTICES))?;
+        }
+        Ok(())
+    }
+
+    /// What each node published last.
+    pub(crate) fn notices(&self) -> Result<BTreeMap<String, Notices>> {
+        Ok(self.attributes(&self.fact(NOTICES))?.into_iter().collect())
+    }
+
+    fn check_events(&self) -> Notices {
+        let mut notices = Notices::default();
+        match self.record_events() {
+            Ok(mut found) => {
+                found.retain(|event| event.status == EventStatus::ReplicaSideDisabled);
+                notices.stopped_event_count = found.len();
+                for event in found.iter().take(NAMED) {
+                    notices.stopped_events.push(StoppedEvent {
+                        name: event.name.clone(),
+                        enable: events::alter(event, EventStatus::Enabled),
+                    });
+                }
+            }
+            // If this lasts, it becomes the node's condition.
+            Err(error @ (Error::Silent { .. } | Error::Connection { .. } | Error::TooManyConnections(_))) => {
+                log::debug(&format!("cannot list the events: {error}"));
+            }
+            Err(Error::Sql { code, message, .. }) if is_denied(code) => {
+                let user = &self.config.admin.user;
+                notices.events_error = Some(format!("{message}; GRANT SELECT ON mysql.event TO {user}@localhost"));
+            }
+            // The error of a failed command contains its arguments.
+            Err(error) => notices.events_error = Some(shortened(&error.to_string())),
+        }
+        notices
+    }
+}
+
+/// The beginning and the end of a long text.
+fn shortened(text: &str) -> String {
+    const PART: usize = 150;
+    let characters: Vec<char> = text.chars().collect();
+    if characters.len() <= 2 * PART {
+        return text.to_owned();
+    }
+    let start: String = characters.iter().take(PART).collect();
+    let end: String = characters.iter().skip(characters.len() - PART).collect();
+    format!("{start} ... {end}")
+}

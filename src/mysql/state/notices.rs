@@ -1,0 +1,23 @@
+//! What an agent publishes about its node that affects neither the service nor a failover: plain data.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Notices {
+    /// The server's program file, if it was replaced since the server started.
+    pub(crate) replaced_binary: Option<String>,
+    /// The number of events that are replica-side disabled although this node is the primary.
+    pub(crate) stopped_event_count: usize,
+    /// The first few of them.
+    pub(crate) stopped_events: Vec<StoppedEvent>,
+    /// Why this primary cannot record the status of its events.
+    pub(crate) events_error: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct StoppedEvent {
+    pub(crate) name: String,
+    /// The statement that enables it.
+    pub(crate) enable: String,
+}
