@@ -240,3 +240,14 @@ fn a_read_only_primary_is_critical() {
         (Health::Critical, Service::PrimaryReadOnly)
     );
 }
+
+#[test]
+fn a_pending_restart_is_a_notice_and_leaves_the_cluster_healthy() {
+    let (context, mut overview) = cluster_with(PAIR, ("", ""));
+    for (member, next) in [(1, "baton restart n2"), (0, "baton restart")] {
+        overview.members[member].notices.replaced_binary = Some("/usr/sbin/mariadbd".to_owned());
+        let summary = summarize(&context, &overview);
+        assert_eq!(summary.state, Health::Fine);
+        assert_eq!(summary.notices[0].next.as_deref(), Some(next));
+    }
+}

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::cluster::ascii_json;
 use super::{Host, unreadable_option};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::mysql::decide::events::{correction, to_record};
 use crate::mysql::dialect::events;
 use crate::mysql::node::{ClusterState, Store};
@@ -20,6 +20,8 @@ const EVENTS: &str = "events";
 const LIST: Duration = Duration::from_secs(1);
 /// How long events may delay a promotion.
 const RESTORE: Duration = Duration::from_secs(5);
+/// The kernel's limit for one argument of `crm_attribute`.
+const MOST_BYTES: usize = 128 << 10;
 
 impl Host<'_> {
     /// Called by each monitor of a primary, and after its demotion. Returns the server's events.
@@ -47,6 +49,12 @@ impl Host<'_> {
                 return Ok(events);
             }
             let text = ascii_json(&format::versioned(&current))?;
+            if text.len() >= MOST_BYTES {
+                let count = events.len();
+                return Err(Error::State(format!(
+                    "{count} events do not fit in a cluster option (128 KiB)"
+                )));
+            }
             self.tell(|cluster| cluster.set_property(&self.fact(EVENTS), &text))?;
         }
         self.mark_as(EVENTS, &seen)?;

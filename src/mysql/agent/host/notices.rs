@@ -67,21 +67,10 @@ impl Host<'_> {
                 let user = &self.config.admin.user;
                 notices.events_error = Some(format!("{message}; GRANT SELECT ON mysql.event TO {user}@localhost"));
             }
-            // The error of a failed command contains its arguments.
-            Err(error) => notices.events_error = Some(shortened(&error.to_string())),
+            // The command line contains the whole list.
+            Err(Error::Command { outcome, .. }) => notices.events_error = Some(format!("Pacemaker's tool {outcome}")),
+            Err(error) => notices.events_error = Some(error.to_string()),
         }
         notices
     }
-}
-
-/// The beginning and the end of a long text.
-fn shortened(text: &str) -> String {
-    const PART: usize = 150;
-    let characters: Vec<char> = text.chars().collect();
-    if characters.len() <= 2 * PART {
-        return text.to_owned();
-    }
-    let start: String = characters.iter().take(PART).collect();
-    let end: String = characters.iter().skip(characters.len() - PART).collect();
-    format!("{start} ... {end}")
 }
