@@ -19,6 +19,11 @@ contents:
     expand: true
   - {src: packaging/copyright, dst: /usr/share/doc/baton/copyright, packager: deb}
   - {src: packaging/lintian, dst: /usr/share/lintian/overrides/baton, packager: deb}
+  - {src: packaging/placeholder.conf, dst: /usr/share/baton/placeholder.conf, file_info: {mode: 0644}}
+  - {src: packaging/pacemaker.conf, dst: /usr/lib/systemd/system/pacemaker.service.d/baton.conf, file_info: {mode: 0644}}
+  - {src: packaging/needrestart.conf, dst: /etc/needrestart/conf.d/baton.conf, type: config, packager: deb, file_info: {mode: 0644}}
+  - {src: packaging/dpkg.cfg, dst: /etc/dpkg/dpkg.cfg.d/baton, type: config, packager: deb, file_info: {mode: 0644}}
+  - {src: packaging/dpkg-hook, dst: /usr/lib/baton/dpkg-hook, packager: deb, file_info: {mode: 0755}}
 scripts:
   postinstall: packaging/installed
   preremove: packaging/removing
@@ -26,8 +31,8 @@ rpm:
   buildhost: localhost
 overrides:
   deb:
-    depends: [corosync, pacemaker (>= 2.1.3), pacemaker-cli-utils]
+    depends: [corosync, pacemaker (>= 2.1.2), pacemaker-cli-utils]
     recommends: [mariadb-server | virtual-mysql-server, openssh-client]
   rpm:
-    depends: [corosync, pacemaker >= 2.1.3, pacemaker-cli]
+    depends: [corosync, pacemaker >= 2.1.2, pacemaker-cli]
     recommends: [mariadb-server, openssh-clients]

@@ -109,6 +109,8 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
 }
 
 fn start(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome> {
+    let placeholder = server::unit::start_placeholder(config, context.deadline);
+    best_effort("start the placeholder unit", placeholder);
     reseed::files::check_whole(&config.datadir)?;
     server::launch::check_host(context, config)?;
     let _lock = server::owner::take(&config.datadir, &context.instance)?;
@@ -126,6 +128,11 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
     if !context.probe {
         best_effort("publish this node's health for crm_mon", host.show_health());
         best_effort("withdraw an old failure", host.expire_failure());
+    }
+    // A failure must be reported without delay.
+    let works = |outcome: &Outcome| matches!(outcome.code, OcfCode::Success | OcfCode::RunningPromoted);
+    if !context.probe && outcome.as_ref().is_ok_and(works) {
+        best_effort("reopen rotated logs", server::rotation::reopen_rotated_logs(config));
     }
     if let Err(error) = host.rebuild_unasked() {
         log::warning(&format!("cannot start the automatic rebuild of this node: {error}"));

@@ -19,9 +19,34 @@ pub(crate) const LINKS: [&str; 3] = [
     "/usr/sbin/fence_baton",
 ];
 pub(crate) const HANDOVER_FILE: &str = "/usr/lib/systemd/system/baton-handover.service";
-const HANDOVER_UNIT: &str = include_str!("../../packaging/baton-handover.service");
+/// The files that belong to this binary: path, mode and text.
+const PROGRAM_FILES: [(&str, u32, &str); 3] = [
+    (
+        HANDOVER_FILE,
+        0o644,
+        include_str!("../../packaging/baton-handover.service"),
+    ),
+    (
+        "/usr/lib/systemd/system/pacemaker.service.d/baton.conf",
+        0o644,
+        include_str!("../../packaging/pacemaker.conf"),
+    ),
+    (
+        "/usr/lib/baton/dpkg-hook",
+        0o755,
+        include_str!("../../packaging/dpkg-hook"),
+    ),
+];
+/// The files that an administrator may edit.
+const CONFIGURATION_FILES: [(&str, &str); 2] = [
+    (
+        "/etc/needrestart/conf.d/baton.conf",
+        include_str!("../../packaging/needrestart.conf"),
+    ),
+    ("/etc/dpkg/dpkg.cfg.d/baton", include_str!("../../packaging/dpkg.cfg")),
+];
 
-/// Existing links and an existing unit are left alone.
+/// Existing links and configuration files are left alone.
 pub(crate) fn install() -> Result<()> {
     if !is_installed()? {
         let binary = std::fs::read(RUNNING).map_err(|error| Error::file("cannot read", RUNNING, error))?;
@@ -34,9 +59,16 @@ pub(crate) fn install() -> Result<()> {
             symlink(INSTALLED, link).map_err(|error| Error::file("cannot create", link, error))?;
         }
     }
-    if !Path::new(HANDOVER_FILE).exists() {
-        files::install(Path::new(HANDOVER_FILE), HANDOVER_UNIT.as_bytes(), 0o644)?;
-        systemd::reload()?;
+    for (path, mode, text) in PROGRAM_FILES {
+        if files::read(Path::new(path))?.as_deref() != Some(text.as_bytes()) {
+            files::install(Path::new(path), text.as_bytes(), mode)?;
+            systemd::reload()?;
+        }
+    }
+    for (path, text) in CONFIGURATION_FILES {
+        if !Path::new(path).exists() {
+            files::install(Path::new(path), text.as_bytes(), 0o644)?;
+        }
     }
     Ok(())
 }

@@ -1,5 +1,9 @@
 //! Starts, stops, enables and disables systemd units.
 
+pub(crate) mod placeholder;
+pub(crate) mod unit_file;
+
+use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -8,13 +12,15 @@ use crate::error::Result;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
-/// The last one hands the primary role over before a node shuts down.
+/// The last one hands the primary role over before Pacemaker stops.
 pub(crate) const CLUSTER: [&str; 3] = ["corosync.service", "pacemaker.service", "baton-handover.service"];
 pub(crate) const KEEPALIVED: &str = "keepalived.service";
-/// A drop-in for the distribution's database unit. systemctl's refusal points to the unit's status, which shows the description.
-pub(crate) const REFUSE_START: &str = "# Written by `baton setup`.\n[Unit]\n\
-    Description=Pacemaker manages this server: use baton status, baton restart or baton standby\n\
-    RefuseManualStart=yes\n";
+/// The names under which distributions ship their database unit.
+const DATABASE_UNITS: [&str; 3] = ["mariadb.service", "mysql.service", "mysqld.service"];
+/// Exists only if systemd has booted the machine.
+pub(crate) const RUNTIME_UNITS: &str = "/run/systemd/system";
+const PROPERTIES: &str = "--property=Id,LoadState,ActiveState,SubState,Type,RemainAfterExit,FragmentPath,DropInPaths,\
+    NeedDaemonReload,MainPID,ExecMainCode,ExecMainStatus,RequiredBy,BoundBy,ConsistsOf";
 /// Debian's units give a database server 900 s to stop.
 const LIMIT: Duration = Duration::from_secs(1000);
 
@@ -54,11 +60,95 @@ impl Verb {
         }
     }
 
+    /// A [`placeholder`] is started although it refuses that, and is never stopped, since that would only stop its dependents.
+    /// A unit that has ceased to be one really starts.
     pub(crate) fn apply(self, units: &[impl AsRef<str>]) -> Result<()> {
+        let deadline = Deadline::after(LIMIT);
         let mut arguments = vec![self.name()];
-        arguments.extend(units.iter().map(AsRef::as_ref));
-        systemctl(&arguments)
+        for unit in units.iter().map(AsRef::as_ref) {
+            let state = Properties::of(unit, deadline)?;
+            match self {
+                Verb::Start if placeholder::is_loaded(&state) => placeholder::start(unit, deadline)?,
+                Verb::Start if placeholder::lingers(&state) => systemctl(&["restart", unit], deadline)?,
+                Verb::Stop if placeholder::is_loaded(&state) => {}
+                _ => arguments.push(unit),
+            }
+        }
+        if arguments.len() == 1 {
+            return Ok(());
+        }
+        systemctl(&arguments, deadline)
     }
+}
+
+/// What systemd knows about a unit.
+pub(crate) struct Properties(String);
+
+impl Properties {
+    pub(crate) fn of(unit: &str, deadline: Deadline) -> Result<Properties> {
+        let command = Command::new("systemctl").args(["show", PROPERTIES, "--", unit]);
+        command.output(deadline).map(Properties)
+    }
+
+    /// One of [`PROPERTIES`]; empty if the unit lacks it.
+    pub(crate) fn get(&self, name: &str) -> &str {
+        let mut pairs = self.0.lines().filter_map(|line| line.split_once('='));
+        pairs.find(|(key, _)| *key == name).map_or("", |(_, value)| value)
+    }
+
+    /// The items of a list. systemctl quotes those with special characters, and escapes with a backslash inside the quotes.
+    pub(crate) fn list(&self, name: &str) -> Vec<String> {
+        let (mut items, mut item, mut is_quoted) = (Vec::new(), String::new(), false);
+        let mut characters = self.get(name).chars();
+        while let Some(character) = characters.next() {
+            match character {
+                '"' => is_quoted = !is_quoted,
+                '\\' if is_quoted => item.extend(characters.next()),
+                ' ' if !is_quoted => items.push(std::mem::take(&mut item)),
+                _ => item.push(character),
+            }
+        }
+        items.extend((!item.is_empty()).then_some(item));
+        items
+    }
+}
+
+pub(crate) fn is_running() -> bool {
+    Path::new(RUNTIME_UNITS).is_dir()
+}
+
+/// The distribution's database unit; none if there is none, or if it is masked.
+pub(crate) fn database_unit(deadline: Deadline) -> Result<Option<Properties>> {
+    for name in DATABASE_UNITS {
+        let unit = Properties::of(name, deadline)?;
+        if unit.get("LoadState") == "loaded" {
+            return Ok(Some(unit));
+        }
+    }
+    Ok(None)
+}
+
+/// The active units that systemd stops together with `unit`, and does not start again with it. None for a placeholder,
+/// which [`Verb::apply`] does not stop.
+pub(crate) fn active_dependents(unit: &str) -> Result<Vec<String>> {
+    let deadline = Deadline::after(LIMIT);
+    if !is_running() || placeholder::is_loaded(&Properties::of(unit, deadline)?) {
+        return Ok(Vec::new());
+    }
+    let (mut found, mut unvisited) = (Vec::new(), vec![unit.to_owned()]);
+    while let Some(next) = unvisited.pop() {
+        let state = Properties::of(&next, deadline)?;
+        for dependent in ["RequiredBy", "BoundBy", "ConsistsOf"]
+            .map(|name| state.list(name))
+            .concat()
+        {
+            if dependent != unit && !found.contains(&dependent) && is_active(&dependent) {
+                found.push(dependent.clone());
+                unvisited.push(dependent);
+            }
+        }
+    }
+    Ok(found)
 }
 
 pub(crate) fn drop_in(unit: &str) -> String {
@@ -66,18 +156,30 @@ pub(crate) fn drop_in(unit: &str) -> String {
 }
 
 fn is_active(unit: &str) -> bool {
-    systemctl(&["is-active", unit]).is_ok()
+    systemctl(&["is-active", "--", unit], Deadline::after(LIMIT)).is_ok()
 }
 
 pub(crate) fn is_enabled(unit: &str) -> bool {
-    systemctl(&["is-enabled", unit]).is_ok()
+    systemctl(&["is-enabled", unit], Deadline::after(LIMIT)).is_ok()
 }
 
 pub(crate) fn reload() -> Result<()> {
-    systemctl(&["daemon-reload"])
+    systemctl(&["daemon-reload"], Deadline::after(LIMIT))
 }
 
-fn systemctl(arguments: &[&str]) -> Result<()> {
+pub(crate) fn systemctl(arguments: &[&str], deadline: Deadline) -> Result<()> {
     let command = Command::new("systemctl").args(arguments.iter().copied());
-    command.output(Deadline::after(LIMIT)).map(drop)
+    command.output(deadline).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_may_have_quoted_items() {
+        let unit = Properties(r#"DropInPaths=/a.conf "/my limits.conf" "/b\\x2d.conf""#.to_owned());
+        assert_eq!(unit.list("DropInPaths"), ["/a.conf", "/my limits.conf", r"/b\x2d.conf"]);
+        assert!(unit.list("RequiredBy").is_empty());
+    }
 }

@@ -11,6 +11,7 @@ use super::tuning;
 use crate::context::{ClusterContext, is_address};
 use crate::mysql::admin::inspect::Host;
 use crate::platform::network_config::{self, AT_BOOT};
+use crate::platform::systemd::{self, placeholder};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{files, resolve};
@@ -43,6 +44,7 @@ pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
     if let Some(host) = host.ok().filter(|_| has_server) {
         found.extend(host.problems.into_iter().map(Finding::critical));
         found.extend(host.peers.iter().filter_map(|(node, name)| unlisted(node, name)));
+        found.extend(required_database_unit());
         found.extend(tuning::check(context));
         places.insert(0, host.datadir);
     }
@@ -74,6 +76,21 @@ fn unit(name: &str, wanted: bool, state: &str) -> Option<Finding> {
         }
         _ => None,
     }
+}
+
+/// A dependency starts a unit even if it is disabled, or refuses manual starts.
+fn required_database_unit() -> Option<Finding> {
+    let unit = systemd::database_unit(Deadline::after(QUICK)).ok()??;
+    let dependents = [unit.list("RequiredBy"), unit.list("BoundBy")].concat();
+    if dependents.is_empty() || placeholder::is_loaded(&unit) {
+        return None;
+    }
+    Some(Finding::critical(format!(
+        "{} is required by {}, so systemd starts a second database server outside the cluster's control. Rerun `baton \
+         setup`, or install the placeholder unit as described in docs/systemd.md",
+        unit.get("Id"),
+        dependents.join(", ")
+    )))
 }
 
 fn elsewhere(ip: &str) -> Option<Finding> {

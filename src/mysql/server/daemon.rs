@@ -1,8 +1,8 @@
 //! The server process: finds it, starts it, ends it. Trusts no pid file.
 //!
 //! The server of a data directory is the process that holds the lock of its system tablespace or, before it has the lock, the
-//! one that works in that directory. It runs in a session of its own: so it survives when Pacemaker kills an action that takes
-//! too long, for example during crash recovery.
+//! one that works in that directory. It runs in a unit or session of its own: so it survives when Pacemaker kills an action that
+//! takes too long, for example during crash recovery.
 
 use std::fs::{File, OpenOptions};
 use std::io::ErrorKind;
@@ -40,6 +40,8 @@ const BINARIES: [&str; 4] = [
 const LOCKED_FILES: [&str; 2] = ["ibdata1", "aria_log_control"];
 /// How many open files a server may ask for: the most that the kernel allows unless told otherwise.
 const OPEN_FILES: u64 = 1 << 20;
+/// The soft limit of a new server, as in MariaDB's systemd unit.
+const INITIAL_OPEN_FILES: u64 = 32768;
 /// How long a killed process may take to end: the kernel releases its memory first.
 const DEATH: Duration = Duration::from_secs(5);
 /// A thread of a killed process that still waits for a device after this time will wait for ever.
@@ -145,15 +147,17 @@ pub(crate) fn check_datadir(config: &Config, account: &Account) -> Result<()> {
     })
 }
 
-/// Starts the server under its account, in a session of its own, and returns at once. `last` are the options that make it start
-/// read-only.
-pub(crate) fn launch(config: &Config, binary: &Path, account: &Account, last: Vec<String>) -> Result<Child> {
+/// Creates the directories of the socket and the pid file, and the log, which it returns.
+pub(super) fn prepare_files(config: &Config, account: &Account) -> Result<File> {
     for file in [&config.socket, &config.pid] {
         make_directory_of(file, account)?;
     }
-    let arguments = arguments(config, last);
-    log::info(&format!("launching {} {}", binary.display(), arguments.join(" ")));
-    let output = startup_output(config, account)?;
+    startup_output(config, account)
+}
+
+/// Starts the server without systemd, under its account and in a session of its own, and returns at once.
+pub(super) fn spawn(config: &Config, binary: &Path, account: &Account, arguments: &[String]) -> Result<Child> {
+    let output = prepare_files(config, account)?;
     let errors = output
         .try_clone()
         .map_err(|error| Error::file("cannot use", &config.log, error))?;
@@ -188,6 +192,10 @@ fn leave_root(command: &mut std::process::Command, account: &Account) -> Result<
             // Only root may raise these limits, in a container perhaps not even root. The server logs what it lacks.
             if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
                 let _ = setrlimit(Resource::RLIMIT_NOFILE, soft, hard.max(OPEN_FILES));
+            }
+            // A server that asks for more than the hard limit keeps the soft one.
+            if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+                let _ = setrlimit(Resource::RLIMIT_NOFILE, soft.max(hard.min(INITIAL_OPEN_FILES)), hard);
             }
             let _ = setrlimit(Resource::RLIMIT_MEMLOCK, RLIM_INFINITY, RLIM_INFINITY);
             setgroups(&groups)?;

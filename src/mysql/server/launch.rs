@@ -3,9 +3,10 @@
 use std::io::{ErrorKind, Read};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
-use std::process::Child;
+use std::process::{Child, ExitStatus};
 use std::time::Duration;
 
+use super::unit::{self, Unit};
 use super::{connect, daemon, observe, plugins};
 use crate::error::{During, Error, Result};
 use crate::mysql::config::Config;
@@ -15,6 +16,7 @@ use crate::mysql::dialect::{Family, Product};
 use crate::mysql::state::{Answer, Liveness, Seen, Server};
 use crate::ocf::env::Context;
 use crate::ocf::log;
+use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
 /// More than all variables of a server take.
@@ -27,6 +29,57 @@ const ENDED: &str = "the server exited during startup";
 const CRASHED: &str = "the server crashed during startup; if it does so again: baton rebuild";
 /// In the error log of a MariaDB server that was killed while it truncated its binary log. It never starts again.
 const UNRECOVERABLE: &str = "prepared transactions";
+/// Overrides the option with which packaging/dpkg-hook keeps MySQL's package from running a server.
+const REALLY_START: &str = "--loose-validate-config=OFF";
+
+/// A server that this action has launched.
+enum Launched {
+    Directly(Child),
+    InUnit(Unit),
+}
+
+impl Launched {
+    /// Returns at once. `last` are the options that make the server start read-only.
+    fn new(context: &Context, config: &Config, last: Vec<String>) -> Result<Launched> {
+        let (binary, account) = (daemon::binary(config)?, daemon::account(config)?);
+        let arguments = daemon::arguments(config, last);
+        log::info(&format!("launching {} {}", binary.display(), arguments.join(" ")));
+        if !unit::is_wanted() {
+            return daemon::spawn(config, &binary, &account, &arguments).map(Launched::Directly);
+        }
+        daemon::prepare_files(config, &account)?;
+        Unit::start(context, config, &binary, &arguments).map(Launched::InUnit)
+    }
+
+    fn exit_status(&mut self, deadline: Deadline) -> Result<Option<ExitStatus>> {
+        match self {
+            Launched::Directly(child) => child
+                .try_wait()
+                .map_err(|error| Error::os("waiting for the server", error)),
+            Launched::InUnit(unit) => unit.exit_status(deadline),
+        }
+    }
+
+    fn failure(&self, config: &Config, status: ExitStatus) -> Error {
+        let words = daemon::log_tail(config);
+        let how = if status.signal().is_some() { CRASHED } else { ENDED };
+        let reason = match self {
+            // systemd could not set the process up, so the log has only the errors of earlier starts.
+            Launched::InUnit(unit) if status.code().is_some_and(|code| code >= 200) => {
+                return Error::State(format!(
+                    "systemd cannot run the server ({status}): systemctl status {}",
+                    unit.name
+                ));
+            }
+            Launched::InUnit(unit) => format!("{how} ({status}); {words}; see also systemctl status {}", unit.name),
+            Launched::Directly(_) => format!("{how} ({status}); {words}"),
+        };
+        if words.contains(UNRECOVERABLE) {
+            return Error::NeedsRebuild(reason);
+        }
+        Error::State(reason)
+    }
+}
 
 /// Refuses a configuration or a host on which a start would fail.
 pub(crate) fn check_host(context: &Context, config: &Config) -> Result<()> {
@@ -111,6 +164,7 @@ fn launch_options(context: &Context, config: &Config, product: Product, recovery
     let mut options = product.start_options(recovery);
     if product.family == Family::MySql {
         plugins::reconcile(&mut options, config, context.deadline);
+        options.push(REALLY_START.to_owned());
     }
     options
 }
@@ -138,8 +192,7 @@ fn persisted_in(datadir: &Path) -> Result<Vec<&'static str>> {
 }
 
 fn start_with(context: &Context, config: &Config, options: Vec<String>) -> Result<Server> {
-    let (binary, account) = (daemon::binary(config)?, daemon::account(config)?);
-    let mut child = log::phase("launch", || daemon::launch(config, &binary, &account, options))?;
+    let mut child = log::phase("launch", || Launched::new(context, config, options))?;
     log::phase("server ready", || wait_ready(context, config, Some(&mut child)))
 }
 
@@ -185,25 +238,16 @@ pub(crate) fn await_ready(context: &Context, config: &Config) -> Result<Server> 
 
 /// Waits until the server answers. Crash recovery may take as long as the action's timeout allows. `child` is the server if it
 /// was launched here: until it works in its data directory, it cannot be found otherwise.
-fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Child>) -> Result<Server> {
+fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launched>) -> Result<Server> {
     let deadline = context.deadline;
     deadline.poll(
         "completion of server startup (crash recovery may be running)",
         STEP,
         || {
-            if let Some(child) = child.as_deref_mut() {
-                let ended = child
-                    .try_wait()
-                    .map_err(|error| Error::os("waiting for the server", error))?;
-                if let Some(status) = ended {
-                    let words = daemon::log_tail(config);
-                    let how = if status.signal().is_some() { CRASHED } else { ENDED };
-                    let reason = format!("{how} ({status}); {words}");
-                    if words.contains(UNRECOVERABLE) {
-                        return Err(Error::NeedsRebuild(reason));
-                    }
-                    return Err(Error::State(reason));
-                }
+            if let Some(child) = child.as_deref_mut()
+                && let Some(status) = child.exit_status(deadline)?
+            {
+                return Err(child.failure(config, status));
             }
             match observe::local(config, config.hang_timeout.min(deadline.remaining()))? {
                 Seen::Running(_, Answer::Server(server)) => Ok(Some(*server)),

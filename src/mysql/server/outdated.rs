@@ -1,7 +1,7 @@
 //! Finds parameters that changed since the server was started or began to replicate. No change restarts a server, so its
 //! monitor names them.
 
-use super::daemon;
+use super::{daemon, unit};
 use crate::mysql::config::Config;
 use crate::mysql::config::credentials::connection;
 use crate::mysql::state::Link;
@@ -13,7 +13,7 @@ pub(crate) fn setting(config: &Config, server: &Process, link: Option<&Link>) ->
     if config.mistake.is_some() {
         return None;
     }
-    program(config, &server.arguments()).or_else(|| replication(config, link?))
+    program(config, &unit::arguments_from_agent(server)).or_else(|| replication(config, link?))
 }
 
 /// Compares the command line, unless a person started the server.
