@@ -1,6 +1,6 @@
 //! `baton setup` on servers as people have them: a database in use, ssh, and nothing else. At the end the primary is killed.
 //!
-//! Needs Docker. The nodes are those of `vagrant/lab bare`.
+//! Needs Docker and `make packages`. The nodes are those of `vagrant/lab bare`.
 
 #![allow(
     clippy::unwrap_used,
@@ -9,6 +9,8 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
+#[path = "bare/backup.rs"]
+mod backup;
 #[path = "bare/data.rs"]
 mod data;
 #[path = "bare/existing.rs"]
@@ -18,6 +20,8 @@ mod failures;
 #[path = "bare/members.rs"]
 mod members;
 mod support;
+#[path = "bare/systemd.rs"]
+mod systemd;
 #[path = "bare/typed.rs"]
 mod typed;
 #[path = "bare/used.rs"]
@@ -27,9 +31,10 @@ use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use support::{BINARY, Ended, run, scratch};
+use support::{Ended, run};
 
 const LAB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/vagrant/lab");
+const PACKAGES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/packages");
 const NAME: &str = "baton-setup";
 const SUBNET: &str = "10.97.0.0/24";
 const ADDRESS: &str = "10.97.0.100";
@@ -86,8 +91,11 @@ fn finish(command: &mut Command) -> String {
 }
 
 impl Drop for Nodes {
+    /// `KEEP=1` leaves the nodes of a failed test for inspection.
     fn drop(&mut self) {
-        lab(&["down"]);
+        if !std::thread::panicking() || std::env::var_os("KEEP").is_none() {
+            lab(&["down"]);
+        }
     }
 }
 
@@ -97,21 +105,15 @@ impl Nodes {
         lab(&["down"]);
         let nodes = Nodes { _turn: turn };
         lab(&["bare", "--nodes", &count.to_string(), "--flavour", flavour]);
-        nodes.bring_program("n1");
+        nodes.install_package("n1");
         nodes
     }
 
-    fn bring_program(&self, node: &str) {
-        let small = scratch();
-        let program = small.path().join("baton");
-        let mut strip = Command::new("strip");
-        strip.arg("-o").arg(&program).arg(BINARY);
-        run(strip).expect(0);
-        let mut copy = Command::new("docker");
-        copy.arg("cp")
-            .arg(&program)
-            .arg(format!("{NAME}-{node}:/usr/sbin/baton"));
-        run(copy).expect(0);
+    /// As on any Debian, this starts the single-node cluster of Corosync's package.
+    fn install_package(&self, node: &str) {
+        let install = "cat >/tmp/baton.deb && DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install -y /tmp/baton.deb";
+        let script = format!("cat {PACKAGES}/*.deb | docker exec --interactive {NAME}-{node} sh -c '{install}'");
+        finish(Command::new("bash").args(["-o", "pipefail", "-c", &script]));
     }
 
     fn sh(&self, node: &str, script: &str) -> Ended {

@@ -27,6 +27,7 @@ use crate::health::problems::Problem;
 use crate::health::{self, Health, summary};
 use crate::mysql::admin::provision::AdminLogin;
 use crate::output::{self, Colour};
+use crate::platform::deb::Package;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, random};
 
@@ -219,6 +220,9 @@ fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin
             let certificate = authority.issue(&member.name, &[member.address, spec.vip.addr()])?;
             files.certificates.insert(member.name.clone(), certificate);
         }
+    }
+    if layout.nodes.iter().any(|node| !node.packages.has("baton")) {
+        files.package = Package::installed()?;
     }
     if !layout.recipients.is_empty() {
         let collect = Task::ServerFiles(Box::new(layout.server.clone()));

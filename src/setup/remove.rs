@@ -54,7 +54,7 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
         notes.push(format!(
             "The data of {node} is incomplete, so its database service stays blocked. After restoring the data, delete {} \
              there, and run `systemctl daemon-reload`.",
-            systemd::drop_in(removal.product.unit())
+            systemd::placeholder::file(removal.product.unit())
         ));
     }
     let done = format!("{node} was removed. Remaining nodes: {}.", remaining.join(", "));

@@ -60,6 +60,8 @@ const OTHER_CLUSTER: &str = r#"
     mariadb --execute "SET sql_log_bin = 0; CREATE USER copy@'%' IDENTIFIED BY 'copy'; GRANT ALL ON *.* TO copy@'%';
         SET sql_log_bin = 1; SET server_id = 1; CREATE DATABASE first"
     systemctl disable --now mariadb
+    systemctl stop pacemaker corosync
+    rm -f /var/lib/pacemaker/cib/*
     node='node {\n nodeid: %s\n name: n%s\n ring0_addr: n%s\n }\n'
     printf "totem {\n version: 2\n cluster_name: shop\n ip_version: ipv4\n }\n quorum {\n provider: corosync_votequorum\n two_node: 1\n }\n
         nodelist {\n $node $node }\n" 1 1 1 2 2 2 >/etc/corosync/corosync.conf
@@ -118,6 +120,9 @@ fn adopt(configuration: &str) {
     eprintln!("writes interrupted for {:?}", nodes.longest_gap());
     assert!(nodes.type_there(&adopt).contains("n1 is already the primary"));
     nodes.type_there("mariadb --execute 'SELECT @@max_connections' | grep 222");
+    nodes
+        .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
+        .expect(0);
     a_failover_loses_nothing(&nodes, "mariadb");
 }
 

@@ -36,17 +36,17 @@ fn what_is_old_or_mistyped_stops_nobody() {
 
 /// An agent whose server does not start, in the place of ours.
 pub(super) const BROKEN: &str = r#"
-    mkdir -p /usr/lib/ocf/resource.d/baton
     cd /usr/lib/ocf/resource.d/baton
+    rm mysql
     printf '#!/bin/sh\n[ "$1" != start ] || exit 1\nexec /usr/sbin/baton mysql "$@"\n' >mysql
     chmod 755 mysql"#;
-pub(super) const FIXED: &str = "rm /usr/lib/ocf/resource.d/baton/mysql";
+pub(super) const FIXED: &str = "ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql";
 
 /// The cutover fails, and every node ends up as it was. Afterwards, the client's rows reach the nodes in `with_data`.
 pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data: &[&str]) {
     let state = format!(
         "find /etc/mysql /etc/baton /etc/systemd/system/m*.d -type f | sort | xargs sha256sum; systemctl is-enabled {client}
-        {client} --execute 'SELECT @@server_id, @@read_only, @@sync_binlog; SELECT User FROM mysql.user'; pgrep 'corosync|pacemakerd'"
+        {client} --execute 'SELECT @@server_id, @@read_only, @@sync_binlog; SELECT User FROM mysql.user'"
     );
     let states = || ["n1", "n2"].map(|node| nodes.sh(node, &state).stdout);
     let before = states();
@@ -57,6 +57,9 @@ pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data
         "{told}"
     );
     assert_eq!(states(), before);
+    for node in ["n1", "n2"] {
+        nodes.sh(node, "pgrep 'corosync|pacemakerd'").expect(1);
+    }
     nodes.wait_for_writes();
     let replicated = format!("SELECT MAX(id) >= {} FROM shop.orders", nodes.confirmed());
     for node in with_data {
@@ -85,7 +88,7 @@ pub(super) fn end(nodes: &Nodes) -> String {
 fn a_machine_without_ssh_joins() {
     let nodes = Nodes::start(2, "trixie");
     nodes.start_client();
-    nodes.bring_program("n2");
+    nodes.install_package("n2");
     nodes.sh("n2", "rm /root/.ssh/authorized_keys").expect(0);
     begin_until(&nodes, &setup(2), "", "Waiting for");
     let join = nodes.type_there("grep --only-matching 'echo.*baton join n1' /tmp/told");

@@ -22,6 +22,9 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     used.set_up(&setup(2).replace(" --without-drill", ""));
     members::check_lock(nodes, &setup(2));
     used.check_stalls();
+    systemd::check_own_unit(nodes, client);
+    systemd::check_dependent_unit(nodes, client);
+    systemd::check_pacemaker_stop(nodes, client);
     used.live();
     members::check_rerun_with_sudo(nodes, &setup(2));
     members::check_removal_through_join(nodes, client);
@@ -35,6 +38,22 @@ fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
     used.live();
     used.nodes.type_there("baton remove --all --yes");
     used.check_after_removal();
+}
+
+#[test]
+#[ignore = "five minutes"]
+fn the_backup_recipes_and_the_units_work_on_both_servers() {
+    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
+        let used = Used::start(flavour, client);
+        let nodes = &used.nodes;
+        used.set_up(&setup(2));
+        systemd::check_own_unit(nodes, client);
+        systemd::check_launch_failure(nodes);
+        systemd::check_oom_kill(nodes, client);
+        nodes.stop_client();
+        backup::check_checksums(nodes, client);
+        backup::check_backup_and_restore(nodes, client);
+    }
 }
 
 impl Used {
@@ -100,7 +119,7 @@ impl Used {
             "{0} </var/lib/baton/application-users.sql && echo {ADDRESS} >/tmp/host
             {0} --execute \"ALTER USER root@localhost IDENTIFIED BY 'Root-pass-2'\"
             sed -i s/Root-pass-1/Root-pass-2/ /root/.my.cnf && scp -p /root/.my.cnf n2:
-            systemctl is-active worker && corosync-cfgtool -n | grep 'LINK: 1.* connected'",
+            ssh n2 dpkg --verify baton && systemctl is-active worker && corosync-cfgtool -n | grep 'LINK: 1.* connected'",
             self.client
         ));
         assert_eq!(
@@ -132,6 +151,8 @@ impl Used {
     /// Ends with n1 as the primary.
     fn live(&self) {
         let nodes = &self.nodes;
+        systemd::check_package_upgrade(nodes, self.client);
+        systemd::check_log_rotation(nodes, self.client);
         self.check_certificate_renewal();
         self.check_apply_config();
         self.check_application("n2");

@@ -6,7 +6,7 @@ use super::pacemaker;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
-use crate::operations::{standby, switchover};
+use crate::operations::{fence_test, standby, switchover};
 use crate::output;
 use crate::remote::join;
 use crate::setup::plan::step::Drill;
@@ -72,6 +72,10 @@ fn fence(context: &mut ClusterContext, node: &str) -> Result<Health> {
             .is_ok_and(|status| status.node(node).is_some_and(|node| node.is_ready()))
             .then_some(()))
     })?;
+    let deadline = Deadline::after(FENCE_LIMIT);
+    // Without the record, `baton doctor` only asks for another test.
+    let _ = fence_test::devices(context, node, deadline)
+        .and_then(|devices| fence_test::remember(context, &devices, deadline));
     output::say(&format!("{node} is back after {}.", seconds(began.elapsed())));
     require_success(standby::resume(context, node)?, &format!("baton unstandby {node}"))
 }

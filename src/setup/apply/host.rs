@@ -26,6 +26,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
     let (resource, node) = (&default_resource(), &clock::host_name());
     match change {
         Change::InstallBaton => install::install(),
+        Change::InstallBatonPackage(package) => package.install(),
         Change::InstallPackages(packages) => apt::install(packages),
         Change::WriteFile(file) => written::write(file).and_then(|()| reload(&file.path)),
         Change::CopyFile(file) => written::copy(file).and_then(|()| reload(&file.path)),
@@ -60,7 +61,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::CancelAwaitData(parameters) => provision::cancel_await_data(parameters),
         Change::RequireCompleteData if has_complete_data()? => Ok(()),
         Change::RequireCompleteData => Err(Error::State(format!("its data is incomplete: baton rebuild {node}"))),
-        Change::AllowStart(unit) if has_complete_data()? => apply(&Change::RemoveFile(systemd::drop_in(unit).into())),
+        Change::AllowStart(unit) if has_complete_data()? => systemd::placeholder::remove(unit),
         Change::AllowStart(_) => Ok(()),
         Change::MakeReadOnly(path) => make_read_only(path),
         Change::ResetCluster if corosync_conf()?.is_own() => Ok(()),

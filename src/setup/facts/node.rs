@@ -76,6 +76,8 @@ pub(crate) struct NodeFacts {
     pub(crate) static_vip: Vec<(Place, bool)>,
     /// keepalived manages the virtual IP, or would after a reboot.
     pub(crate) keepalived: bool,
+    /// The active units that stop together with the database unit.
+    pub(crate) dependents: Vec<String>,
     /// The clients in baton's firewall rules; none without such rules.
     pub(crate) allowed_clients: Option<Vec<Clients>>,
     pub(crate) connected_clients: Vec<IpAddr>,
@@ -152,6 +154,9 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     }
     facts.keepalived = network_config::find(query.vip, BY_KEEPALIVED).next().is_some()
         && (systemd::is_enabled(systemd::KEEPALIVED) || process::named("keepalived").is_some());
+    if let Some(server) = &facts.server {
+        facts.dependents = systemd::active_dependents(server.product.unit())?;
+    }
     let rules = files::read(Path::new(firewall::RULES))?;
     facts.allowed_clients = rules.map(|rules| firewall::clients(&String::from_utf8_lossy(&rules)));
     if let Some(settings) = facts.settings() {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision::{self, CERTIFICATE, Installed};
-use crate::platform::{apt, systemd};
+use crate::platform::apt;
 use crate::setup::spec::{CA_FILE, SERVER_USER};
 use crate::sys::{files, passwd};
 
@@ -170,10 +170,9 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
     }
     let settings_file = server.product.settings_file();
     found.settings = files::read(settings_file)?.map(|text| String::from_utf8_lossy(&text).into_owned());
-    for own in [CERTIFICATE, CA_FILE, SYSTEM_CERTIFICATES, &systemd::drop_in(unit)] {
+    for own in [CERTIFICATE, CA_FILE, SYSTEM_CERTIFICATES] {
         paths.remove(Path::new(own));
     }
-    paths.remove(settings_file);
     for path in &paths {
         found.files.push(File::read(path)?);
     }
@@ -193,7 +192,9 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
 fn list(directory: &Path, found: &mut BTreeSet<PathBuf>) {
     for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
-        if name.starts_with('.') || name.ends_with(".before-baton") {
+        // baton writes its own files on each node.
+        let is_own = name.starts_with("zz-baton") || name == "baton.conf" || name.ends_with(".before-baton");
+        if is_own || name.starts_with('.') {
             continue;
         }
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {

@@ -10,6 +10,7 @@ use super::resources;
 use crate::cluster::crm::{self, Object};
 use crate::mysql::admin::provision::{AdminLogin, CERTIFICATE, Parameters};
 use crate::mysql::admin::tuning;
+use crate::platform::deb::Package;
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{apt, install};
 use crate::redact::{REDACTED, is_public};
@@ -26,7 +27,9 @@ pub(crate) const READ_ONLY: &str =
 /// Every change can be repeated. Not `Debug`: some contain secrets.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Change {
+    /// Copies the binary and its files, unless a package has installed them.
     InstallBaton,
+    InstallBatonPackage(Package),
     InstallPackages(Vec<String>),
     WriteFile(File),
     /// Writes a file of the primary's, and keeps the one that it replaces.
@@ -137,6 +140,7 @@ impl Change {
     pub(crate) fn summary(&self) -> Option<String> {
         Some(match self {
             Change::InstallPackages(packages) if !packages.is_empty() => format!("install {}", packages.join(", ")),
+            Change::InstallBatonPackage(package) => format!("install baton {}", package.version()),
             Change::Units(Verb::Disable, units) => format!("disable {}", units.join(" and ")),
             Change::WriteFile(file) if file.path.starts_with(CONFIG_DIRECTORY) && file.path != Path::new(CA_FILE) => {
                 format!("write {}", file.path.display())
@@ -212,12 +216,13 @@ impl Change {
             Change::DeleteNode(node) => format!("crm_node --force --remove {node}"),
             Change::DeleteNodeResources(node) => format!("# Delete the fence devices and constraints of {node}."),
             Change::DeleteResources => "crm resource stop db-clone && crm --force configure erase".to_owned(),
-            Change::AllowStart(unit) => format!("rm -f {}; systemctl daemon-reload", systemd::drop_in(unit)),
+            Change::AllowStart(unit) => format!("rm -f {}; systemctl daemon-reload", systemd::placeholder::file(unit)),
             Change::CancelAwaitData(_) => "rm DATADIR/.baton/leaving".to_owned(),
             Change::RequireCompleteData => "# Check that no rebuild is incomplete.".to_owned(),
             Change::AddVip(vip) => format!("ip address add {vip} dev INTERFACE"),
             Change::MakeReadOnly(path) => with_input(&format!("cat >>{}", path.display()), READ_ONLY),
-            Change::RemoveStaticVip(..)
+            Change::InstallBatonPackage(_)
+            | Change::RemoveStaticVip(..)
             | Change::CreateAdmin(..)
             | Change::CreateAccounts
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),

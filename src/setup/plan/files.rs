@@ -7,6 +7,7 @@ use super::layout::Layout;
 use super::settings::{self, DEFAULTS_FILE, PERSISTED_FILE};
 use crate::cluster::corosync::CorosyncConf;
 use crate::mysql::admin::provision::AdminLogin;
+use crate::platform::deb::Package;
 use crate::setup::facts::server_files::{CONFIG_DIRECTORY, ServerFiles};
 
 /// What was read or generated for a plan. Not `Debug`: most of it is secret.
@@ -19,6 +20,8 @@ pub(crate) struct SharedFiles {
     pub(crate) ca_certificate: String,
     /// By node, each with its key; empty without the cluster's CA.
     pub(crate) certificates: BTreeMap<String, String>,
+    /// The baton package, if this node has it and another does not.
+    pub(crate) package: Option<Package>,
     /// The primary's.
     pub(crate) server: ServerFiles,
     /// The administrator, if one was given.

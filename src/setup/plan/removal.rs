@@ -44,7 +44,11 @@ impl Removal<'_> {
                 title,
                 Phase::Removal,
                 node,
-                [vec![self.allow_start()], leave()].concat(),
+                [
+                    vec![self.allow_start(), Change::units(Verb::Stop, &[self.product.unit()])],
+                    leave(),
+                ]
+                .concat(),
             ));
         }
         let rules = firewalls

@@ -10,7 +10,7 @@ use super::servers::MB;
 use super::step::{Action, Drill, Phase, Plan, Step};
 use super::warnings;
 use crate::cluster::corosync::{self, Member};
-use crate::platform::systemd::{self, Verb};
+use crate::platform::systemd::{self, Verb, placeholder};
 use crate::platform::{firewall, packages, sbd};
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::Mode;
@@ -99,7 +99,11 @@ impl Layout<'_> {
         if self.gets_copy(&node.node) {
             missing.extend(files.server.packages.clone());
         }
-        let mut changes = vec![Change::InstallBaton, Change::InstallPackages(missing)];
+        let mut changes = vec![Change::InstallPackages(missing)];
+        if !node.packages.has("baton") {
+            changes.extend(files.package.clone().map(Change::InstallBatonPackage));
+        }
+        changes.push(Change::InstallBaton);
         for Member { name, address, .. } in self
             .members
             .iter()
@@ -197,7 +201,7 @@ impl Layout<'_> {
     }
 
     fn stop_standalone(&self, node: &NodeFacts, files: &SharedFiles) -> Vec<Change> {
-        let mut changes = vec![Change::units(Verb::Stop, &self.units(node))];
+        let mut changes = self.stop_units(node);
         changes.extend(self.retire_units(node));
         if self.gets_copy(&node.node) {
             changes.extend(self.configure(&node.node, files));
@@ -221,7 +225,7 @@ impl Layout<'_> {
             (stop.concat(), Change::ReplaceClone(id.clone(), configuration))
         } else {
             // Pacemaker must not learn of the database earlier: it would find the running server and stop it.
-            let stop = [standby, vec![Change::units(Verb::Stop, &self.units(primary))]];
+            let stop = [standby, self.stop_units(primary)];
             let held_vip = (primary.has_address(vip.addr()) && !primary.keepalived).then_some(vip);
             let configuration = [self.additions(), configuration].concat();
             (
@@ -247,10 +251,14 @@ impl Layout<'_> {
             self.server.bytes / MB
         );
         let step = Step::on(title, Phase::Cutover, &primary.node, changes);
-        Step {
-            remarks: self.changed_settings(),
-            ..step
+        let mut remarks = self.changed_settings();
+        if !primary.dependents.is_empty() {
+            remarks.insert(
+                0,
+                format!("restart the dependent units {}", primary.dependents.join(", ")),
+            );
         }
+        Step { remarks, ..step }
     }
 
     /// The units that run the database and the virtual IP without the cluster.
@@ -260,9 +268,24 @@ impl Layout<'_> {
         units
     }
 
+    /// The dependents are stopped first, so that a rollback starts them last.
+    fn stop_units(&self, node: &NodeFacts) -> Vec<Change> {
+        let mut changes = Vec::new();
+        if !node.dependents.is_empty() {
+            changes.push(Change::Units(Verb::Stop, node.dependents.clone()));
+        }
+        changes.push(Change::units(Verb::Stop, &self.units(node)));
+        changes
+    }
+
     fn retire_units(&self, node: &NodeFacts) -> Vec<Change> {
-        let drop_in = Change::write(systemd::drop_in(self.server.product.unit()), systemd::REFUSE_START);
-        vec![Change::units(Verb::Disable, &self.units(node)), drop_in]
+        let unit = self.server.product.unit();
+        let drop_in = Change::write(placeholder::file(unit), placeholder::TEXT);
+        vec![
+            Change::units(Verb::Disable, &self.units(node)),
+            drop_in,
+            Change::Units(Verb::Start, [&[unit.to_owned()], &node.dependents[..]].concat()),
+        ]
     }
 
     fn copy_data(&self) -> Vec<Step> {

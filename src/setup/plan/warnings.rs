@@ -42,6 +42,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
             "Without --fence, an existing fence device must cover {node}. `baton doctor` checks that."
         ));
     }
+    let has_package = layout.nodes.iter().any(|node| node.packages.has("baton"));
     for NodeFacts {
         node,
         packages,
@@ -50,7 +51,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         ..
     } in layout.nodes
     {
-        if !has_same_baton {
+        if !has_same_baton && !has_package {
             lines.push(format!(
                 "{node} gets a copy of this binary as {INSTALLED}, not the baton package."
             ));
