@@ -25,6 +25,14 @@ impl Lab {
         ids.for_each(|id| self.write(N1, id));
     }
 
+    /// Commits a row in a transaction that looks like one of the server with this id.
+    pub(crate) fn write_as(&self, node: usize, server_id: &str, id: u64) {
+        let own = self.server(node).ask("SELECT @@server_id");
+        self.server(node).ask(&format!("SET GLOBAL server_id={server_id}"));
+        self.write(node, id);
+        self.server(node).ask(&format!("SET GLOBAL server_id={own}"));
+    }
+
     pub(crate) fn ids(&self, node: usize) -> Vec<u64> {
         self.rows(node).into_keys().collect()
     }

@@ -26,14 +26,6 @@ impl Lab {
         root
     }
 
-    /// Commits a row in a transaction that looks like one of the server with this id.
-    pub(crate) fn write_as(&self, node: usize, server_id: &str, id: u64) {
-        let own = self.server(node).ask("SELECT @@server_id");
-        self.server(node).ask(&format!("SET GLOBAL server_id={server_id}"));
-        self.write(node, id);
-        self.server(node).ask(&format!("SET GLOBAL server_id={own}"));
-    }
-
     /// Replaces MariaDB's spelling where MySQL has the same statement or variable under another name.
     pub(crate) fn translated(&self, node: usize, statements: &str) -> String {
         if is_mariadb() {
