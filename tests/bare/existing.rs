@@ -60,6 +60,8 @@ const OTHER_CLUSTER: &str = r#"
     mariadb --execute "SET sql_log_bin = 0; CREATE USER copy@'%' IDENTIFIED BY 'copy'; GRANT ALL ON *.* TO copy@'%';
         SET sql_log_bin = 1; SET server_id = 1; CREATE DATABASE first"
     systemctl disable --now mariadb
+    systemctl stop pacemaker corosync
+    rm -f /var/lib/pacemaker/cib/*
     node='node {\n nodeid: %s\n name: n%s\n ring0_addr: n%s\n }\n'
     printf "totem {\n version: 2\n cluster_name: shop\n ip_version: ipv4\n }\n quorum {\n provider: corosync_votequorum\n two_node: 1\n }\n
         nodelist {\n $node $node }\n" 1 1 1 2 2 2 >/etc/corosync/corosync.conf
@@ -118,6 +120,9 @@ fn adopt(configuration: &str) {
     eprintln!("writes interrupted for {:?}", nodes.longest_gap());
     assert!(nodes.type_there(&adopt).contains("n1 is already the primary"));
     nodes.type_there("mariadb --execute 'SELECT @@max_connections' | grep 222");
+    nodes
+        .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
+        .expect(0);
     a_failover_loses_nothing(&nodes, "mariadb");
 }
 
@@ -132,14 +137,7 @@ fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
         sed -i 's/^bind-address.*/bind-address = {ADDRESS}/' /etc/mysql/mariadb.conf.d/50-server.cnf"
     ));
     nodes.start_client();
-    for node in ["n1", "n2"] {
-        nodes
-            .sh(
-                node,
-                "rm /etc/mysql/mariadb.conf.d/60-lab.cnf; systemctl restart mariadb",
-            )
-            .expect(0);
-    }
+    nodes.type_there("systemctl restart mariadb");
     nodes.type_there(&format!("echo {ADDRESS} >/tmp/host"));
     let told = words(&nodes.type_there(&setup(2)));
     assert!(told.contains("open only to the nodes, 10.97.0.0/24,"), "{told}");
@@ -147,7 +145,7 @@ fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
     nodes
         .sh(
             "n2",
-            "mariadb --vertical --execute 'SHOW SLAVE STATUS' | grep 'SSL_Allowed: Yes'",
+            "mariadb --vertical --execute 'SHOW SLAVE STATUS' | grep 'Verify_Server_Cert: Yes'",
         )
         .expect(0);
     a_failover_loses_nothing(&nodes, "mariadb");
