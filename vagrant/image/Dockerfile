@@ -8,7 +8,7 @@ RUN /opt/baton-lab/provision/packages.sh \
  # The package's own data directory would only be copied into each volume and then thrown away.
  && rm -rf /var/lib/mysql/* /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
         /var/cache/apt/*.bin /var/cache/debconf/*-old /var/log/*.log /var/log/apt /var/log/mysql/* \
- && ln -s /opt/baton-lab/image/systemctl /usr/bin/systemctl
+ && ln -s /opt/baton-lab/image/crm.sh /usr/local/bin/crm
 
 COPY . /opt/baton-lab/
 

@@ -23,7 +23,7 @@ fi
 
 # On a virtual machine the directory for the socket went with the unit.
 retire_unit() {
-    systemctl stop "$unit"
+    systemctl disable --now "$unit"
     systemctl mask "$unit"
     echo 'd /run/mysqld 0755 mysql mysql' >/etc/tmpfiles.d/baton-lab.conf
     systemd-tmpfiles --create baton-lab.conf
@@ -79,7 +79,6 @@ make_data_directory() {
 }
 
 # The unit must not start the server behind the cluster's back.
-systemctl disable "$unit"
 if has_systemd; then
     retire_unit
 fi

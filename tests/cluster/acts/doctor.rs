@@ -7,15 +7,7 @@ use crate::script::Expect::{NoFailover, Prints, Whole};
 use crate::script::Step::{self, Cluster, Expect, Hit, In, Shell, Sql};
 use crate::script::Who::{Primary, Replica};
 
-/// Of the server's package; the cluster starts the server.
-const ENABLE_UNIT: Words = Words {
-    mariadb: "systemctl enable mariadb",
-    mysql: "systemctl enable mysql",
-};
-const UNIT_DISABLED: Words = Words {
-    mariadb: "done: systemctl disable mariadb.service",
-    mysql: "done: systemctl disable mysql.service",
-};
+const SHORT_TIMEOUT: &str = "cibadmin --modify --xml-text '<op id=\"db-stop-0s\" timeout=\"11s\"/>'";
 /// The floating address, as it was configured before there was a cluster.
 const ALSO_AT_BOOT: Words = both(
     "mkdir -p /etc/network && \
@@ -54,7 +46,7 @@ pub(super) const ACTS: &[Act] = &[
                 &[both("No problems found."), both("exit status 0")],
             )),
             Cluster("crm_attribute --name no-quorum-policy --update ignore"),
-            Shell(Primary, ENABLE_UNIT),
+            Cluster(SHORT_TIMEOUT),
             Shell(Primary, ALSO_AT_BOOT),
             Sql(
                 Primary,
@@ -66,14 +58,14 @@ pub(super) const ACTS: &[Act] = &[
                 "baton doctor",
                 &[
                     both("no-quorum-policy=ignore"),
-                    both("starts a database server at boot, outside the cluster's control"),
+                    both("has a timeout of 11 s"),
                     both("is also configured in /etc/network/interfaces, line 1"),
                     both("{primary}: a host crash may lose committed transactions"),
                     both("ALTER TABLE `app`.`old` ENGINE=InnoDB"),
                     both("exit status 2"),
                 ],
             )),
-            Expect(Prints(Primary, "baton doctor --fix --yes", &[UNIT_DISABLED])),
+            Expect(Prints(Primary, "baton doctor --fix --yes", &[both("done: cibadmin")])),
             Cluster("crm_attribute --name no-quorum-policy --update stop"),
             Shell(Primary, both("rm /etc/network/interfaces")),
             Sql(Primary, both("SET GLOBAL sync_binlog = 1; DROP TABLE app.old")),

@@ -24,7 +24,6 @@ mod interrupted;
 mod load;
 mod operated;
 mod outage;
-mod packages;
 mod pair;
 mod partition;
 mod purged;
@@ -207,11 +206,8 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Act> {
     TOPICS.iter().copied().flatten()
 }
 
-/// The act of this name, written as a test or as a word. Those about packages, old builds and gigabytes are played only when they are named.
+/// The act of this name, written as a test or as a word. Those about old builds and gigabytes are played only when they are named.
 pub(crate) fn named(name: &str) -> Option<&'static Act> {
-    let mut acts = all()
-        .chain(packages::ACTS)
-        .chain(upgrade::WITH_OLD_BUILD)
-        .chain([&interrupted::LARGE]);
+    let mut acts = all().chain(upgrade::WITH_OLD_BUILD).chain([&interrupted::LARGE]);
     acts.find(|act| act.name == name.replace('_', "-"))
 }
