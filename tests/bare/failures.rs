@@ -44,8 +44,9 @@ pub(super) const FIXED: &str = "ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/b
 
 /// The cutover fails, and every node ends up as it was. Afterwards, the client's rows reach the nodes in `with_data`.
 pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data: &[&str]) {
+    // The packages that setup has installed stay, with their files.
     let state = format!(
-        "find /etc/mysql /etc/baton /etc/systemd/system/m*.d -type f | sort | xargs sha256sum; systemctl is-enabled {client}
+        "find /etc/mysql /etc/baton /etc/systemd/system/m*.d -type f ! -name 'cracklib*' | sort | xargs sha256sum; systemctl is-enabled {client}
         {client} --execute 'SELECT @@server_id, @@read_only, @@sync_binlog; SELECT User FROM mysql.user'"
     );
     let states = || ["n1", "n2"].map(|node| nodes.sh(node, &state).stdout);

@@ -168,12 +168,7 @@ impl Change {
             ),
             Change::InstallPackages(packages) if packages.is_empty() => "# All packages are installed.".to_owned(),
             Change::InstallPackages(packages) => format!("apt-get {} {}", apt::INSTALL.join(" "), packages.join(" ")),
-            Change::WriteFile(File { path, mode, .. }) if mode & 0o004 == 0 => {
-                format!("# {}: not shown, because it is secret", path.display())
-            }
-            Change::WriteFile(File { path, content, .. }) => {
-                with_input(&format!("cat >{}", path.display()), &String::from_utf8_lossy(content))
-            }
+            Change::WriteFile(file) => write_command(file),
             Change::RemoveFile(path) => format!("rm -f {}", path.display()),
             Change::Units(verb, units) => format!("systemctl {} {}", verb.name(), units.join(" ")),
             Change::Sync => "sync".to_owned(),
@@ -228,6 +223,14 @@ impl Change {
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
+}
+
+fn write_command(file: &File) -> String {
+    let path = file.path.display();
+    if file.mode & 0o004 == 0 {
+        return format!("# {path}: not shown, because it is secret");
+    }
+    with_input(&format!("cat >{path}"), &String::from_utf8_lossy(&file.content))
 }
 
 fn load(configuration: &[Object]) -> String {
