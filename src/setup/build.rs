@@ -118,10 +118,7 @@ fn build(
             Ok(layout) => layout,
             Err(problems) => return Ok(refuse(&problems)),
         };
-        let mut problems = session.failing_fence_devices(&spec);
-        if !facts.iter().all(|node| node.in_cluster) {
-            problems.extend(session.blocked_ports(&spec, &layout.members, layout.server.port)?);
-        }
+        let problems = probe(&session, &layout)?;
         if !problems.is_empty() {
             return Ok(refuse(&problems));
         }
@@ -162,6 +159,15 @@ fn ask_for_source(spec: &mut ClusterSpec, facts: &[NodeFacts], login: &mut Optio
         return Ok(login.is_some());
     }
     Ok(false)
+}
+
+/// The checks that the nodes must carry out: fence devices and ports.
+fn probe(session: &Session, layout: &Layout<'_>) -> Result<Vec<Problem>> {
+    let mut problems = session.failing_fence_devices(layout.spec);
+    if !layout.nodes.iter().all(|node| node.in_cluster) {
+        problems.extend(session.blocked_ports(layout.spec, &layout.members, layout.server.port)?);
+    }
+    Ok(problems)
 }
 
 fn gather_facts(session: &Session, spec: &ClusterSpec, login: Option<&AdminLogin>) -> Result<Vec<NodeFacts>> {

@@ -40,6 +40,7 @@ fn server_ids_are_kept_and_new_ones_avoid_external_replicas() {
     for (node, id) in nodes.iter_mut().zip(["7", "7", "3"]) {
         edit(node).options = Configured::parse(&format!("--server-id={id}"));
     }
+    set(&mut nodes[0], "server_id", "7");
     settings(&mut nodes[0]).replica_ids = vec![3, 8];
     let ids = Layout::new(&spec, &nodes, false).unwrap().server_ids;
     assert_eq!(Vec::from_iter(ids.into_values()), [7, 9, 3]);
