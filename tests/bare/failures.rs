@@ -40,7 +40,9 @@ pub(super) const BROKEN: &str = r#"
     rm mysql
     printf '#!/bin/sh\n[ "$1" != start ] || exit 1\nexec /usr/sbin/baton mysql "$@"\n' >mysql
     chmod 755 mysql"#;
-pub(super) const FIXED: &str = "ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql";
+/// Setup has passed the broken agent on to n2, with the package.
+pub(super) const FIXED: &str = "ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql &&
+    ssh n2 ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql";
 
 /// The cutover fails, and every node ends up as it was. Afterwards, the client's rows reach the nodes in `with_data`.
 pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data: &[&str]) {
