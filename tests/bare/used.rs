@@ -160,7 +160,8 @@ impl Used {
         nodes.reboot(&["n1", "n2"]);
         nodes.until("n1", "systemctl is-active worker && baton status");
         nodes.resume_client(ADDRESS);
-        nodes.type_there("baton switchover n2 --yes");
+        // Both nodes have everything, so either may have been promoted.
+        nodes.type_there("baton status | grep '^n2 is primary' || baton switchover n2 --yes");
         nodes.wait_for_writes();
         // Fencing powers it on again.
         lab(&["poweroff", "n2"]);
