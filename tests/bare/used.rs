@@ -32,6 +32,7 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
 }
 
 #[test]
+#[ignore = "five minutes"]
 fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
     let used = Used::start("sid", "mysql");
     used.set_up(&setup(2));
