@@ -36,10 +36,10 @@ pub(super) fn check_rerun_with_sudo(nodes: &Nodes, setup: &str) {
     assert!(doctor.contains(r#""unseen": []"#), "{doctor}");
 }
 
-/// Root cannot log in by SSH, and n1 is a replica.
+/// Root cannot log in by SSH.
 pub(super) fn check_removal_through_join(nodes: &Nodes, client: &str) {
     nodes.until("n1", "baton status");
-    nodes.type_there("baton switchover n1 --yes");
+    nodes.type_there("baton status | grep '^n1 is primary' || baton switchover n1 --yes");
     begin_until(nodes, "baton remove --all --yes", "", "Waiting for");
     let join = nodes.type_there("grep --only-matching 'echo.*baton join n1' /tmp/told");
     nodes.sh("n2", &format!("({join}) >/tmp/told 2>&1 &")).expect(0);

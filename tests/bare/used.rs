@@ -117,7 +117,7 @@ impl Used {
             }
         }
         nodes.type_there(&format!(
-            "{0} </var/lib/baton/application-users.sql && echo {ADDRESS} >/tmp/host
+            "set -e; {0} </var/lib/baton/application-users.sql; echo {ADDRESS} >/tmp/host
             {0} --execute \"ALTER USER root@localhost IDENTIFIED BY 'Root-pass-2'\"
             sed -i s/Root-pass-1/Root-pass-2/ /root/.my.cnf && scp -p /root/.my.cnf n2:
             ssh n2 dpkg --verify baton && systemctl is-active worker && corosync-cfgtool -n | grep 'LINK: 1.* connected'",

@@ -127,6 +127,17 @@ impl Product {
         (self.family == Family::MySql).then_some("SET SESSION print_identified_with_as_hex = ON")
     }
 
+    /// A script that creates users from password hashes, which MariaDB refuses while a password policy is strict.
+    pub(crate) fn accepting_hashes(self, script: String) -> String {
+        match self.family {
+            Family::MariaDb => format!(
+                "SET @strict = @@global.strict_password_validation;\nSET GLOBAL strict_password_validation = OFF;\n\
+                 {script}SET GLOBAL strict_password_validation = @strict;\n"
+            ),
+            Family::MySql => script,
+        }
+    }
+
     /// Makes a running server read its certificate again. Needs a session without binary logging.
     pub(crate) fn reload_certificate(self) -> &'static str {
         match self.family {

@@ -180,7 +180,8 @@ pub(super) fn local_accounts(connection: &mut Connection) -> Result<Vec<(String,
 /// The SQL that copies each local account to `host`, with its password hash and its privileges.
 pub(crate) fn copy_local_accounts(parameters: &Parameters, host: &str) -> Result<String> {
     let mut connection = connect::local_connection(&config_of(parameters)?, ASK)?;
-    if let Some(statement) = dialect::product(&mut connection)?.printable_passwords() {
+    let product = dialect::product(&mut connection)?;
+    if let Some(statement) = product.printable_passwords() {
         connection.run(statement)?;
     }
     let mut script = String::new();
@@ -198,5 +199,5 @@ pub(crate) fn copy_local_accounts(parameters: &Parameters, host: &str) -> Result
             script += ";\n";
         }
     }
-    Ok(script)
+    Ok(product.accepting_hashes(script.replace("CREATE USER ", "CREATE USER IF NOT EXISTS ")))
 }
