@@ -94,8 +94,7 @@ impl<'a> Stage<'a> {
                 Err(problem) => problems.push(problem),
             }
         }
-        let caught_up = verify::catch_up(self.screen, self.lab, limit);
-        problems.extend(caught_up.and_then(|()| verify::tables_equal(self.lab)).err());
+        problems.extend(verify::catch_up(self.screen, self.lab, limit).err());
         let verdict = verify::verify(self.screen, self.lab, first, &heard.acknowledged);
         let verdict = verdict.map_err(|problem| problems.push(problem)).ok();
         let gap = played.gap(end);

@@ -20,10 +20,13 @@ pub(crate) struct Verdict {
     pub(crate) missing: Vec<(Node, usize)>,
 }
 
-/// Waits until the replicas have all that the primary has. Nobody may write meanwhile.
+/// Waits until all nodes have the same position and the same rows. Nobody may write meanwhile.
+///
+/// The positions alone do not show that: a commit that awaits an acknowledgement is in the primary's binary log and on the replicas
+/// before it is visible on the primary.
 pub(crate) fn catch_up(screen: &Screen, lab: &Lab, limit: Duration) -> Result<()> {
     screen.wait("waiting until the replicas have caught up", limit, || {
-        positions_equal(lab, &Account::app())
+        positions_equal(lab, &Account::app()).and_then(|()| tables_equal(lab))
     })
 }
 
@@ -52,7 +55,7 @@ pub(crate) fn verify(screen: &Screen, lab: &Lab, first: u32, acknowledged: &[Ack
 }
 
 /// Every row of the applications is the same on every node. Nobody may write meanwhile.
-pub(crate) fn tables_equal(lab: &Lab) -> Result<()> {
+fn tables_equal(lab: &Lab) -> Result<()> {
     let first = checksums(lab, Node::FIRST)?;
     for node in lab.nodes().skip(1) {
         let own = checksums(lab, node)?;
