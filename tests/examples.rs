@@ -24,7 +24,9 @@ const IMAGE: &str = "baton-lab:trixie";
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// What the tools say without anything being wrong.
-const HARMLESS: [&str; 4] = [
+const HARMLESS: [&str; 5] = [
+    // The lab's cluster image has no systemd.
+    "Unable to detect init system",
     "Cluster is not running, loading the CIB file",
     "Warning: Defaults do not apply to resources which override them with their own defined values",
     "Adding ",

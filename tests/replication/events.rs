@@ -92,7 +92,6 @@ fn events_keep_their_status_and_definition_on_every_primary() {
              DO INSERT INTO app.t (v) VALUES (@@server_id)"
         ),
     );
-    lab.await_received(N2, N1);
     switch_over(&lab, N1, N2);
 
     lab.sql(N2, "ALTER EVENT app.paused ENABLE; ALTER EVENT app.copied DISABLE");
