@@ -90,7 +90,7 @@ impl Product {
         }
     }
 
-    /// Whether the server offers TLS unless it is told not to.
+    /// Whether TLS is enabled without any configuration.
     pub(crate) fn has_tls_by_default(self) -> bool {
         self.family == Family::MySql || self.version >= OWN_CERTIFICATE
     }
