@@ -50,11 +50,12 @@ demo: ## show four real failovers under load, each with its timeline; installs m
 
 bench: ## measure throughput against other setups, client downtime for each fault, and the agents' overhead
 	tests/setup bench
-	$(MAKE) --no-print-directory stage
+	$(MAKE) --no-print-directory packages
 	cargo test --quiet --test cluster -- --repeat 5 server-killed power-off switchover server-frozen
 	LAB_FLAVOUR=sid cargo test --quiet --test cluster -- --repeat 9 switchover-one-way
 	cargo test --quiet --release --test comparison -- --nocapture
 	cargo test --quiet --release --test server --test replication --test netns --test fence cost -- --ignored --nocapture --test-threads 1
+	cargo test --quiet --test bare cost -- --ignored --nocapture
 	tests/rebuild-speed
 	tests/bench/run
 
@@ -105,7 +106,7 @@ test-more: packages test-versions ## run what `make test` omits: other server ve
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour tests/upgrade-cluster || exit; done
 	cargo test --quiet --test upgrade -- --ignored --skip record_fixtures
 	tests/in-lab sid upgrade --quiet --include-ignored --skip record_fixtures
-	cargo test --test bare -- --ignored --nocapture --test-threads 1
+	cargo test --test bare -- --ignored --skip cost --test-threads 3
 	tests/machines
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour tests/power-cuts || exit; done
 

@@ -27,18 +27,15 @@ mod typed;
 #[path = "bare/used.rs"]
 mod used;
 
+use std::fs::File;
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use nix::fcntl::{Flock, FlockArg};
 use support::{Ended, run};
 
 const LAB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/vagrant/lab");
 const PACKAGES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/packages");
-const NAME: &str = "baton-setup";
-const SUBNET: &str = "10.97.0.0/24";
-const ADDRESS: &str = "10.97.0.100";
-const SECOND_LINK: &str = "fd00:10:97::/64";
 
 const SHOP: &str =
     "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); CREATE TABLE shop.log (id INT);
@@ -56,26 +53,27 @@ const CLIENT: &str = r#"
             echo "$(date +%s%N)" >>/tmp/times
             number=$((number + 1))
         fi
-        sleep 0.1
+        sleep 0.25
     done
     touch /tmp/stopped"#;
 
-/// Bare nodes, which are removed at the end. There is one lab for all tests.
+/// The nodes of one test, which are removed at its end. Each test has a lab of its own, so tests can run in parallel.
+/// Scripts find the first three octets of its network in `$NET`, and the virtual IP in `$VIP`.
 struct Nodes {
-    _turn: MutexGuard<'static, ()>,
+    name: String,
+    net: String,
+    reservation: Option<Flock<File>>,
 }
 
-static TURN: Mutex<()> = Mutex::new(());
-
-/// The first time, the image of the nodes is made, which takes minutes.
-fn lab(arguments: &[&str]) {
-    let mut command = Command::new(LAB);
-    command
-        .args(arguments)
-        .env("LAB_NAME", NAME)
-        .env("LAB_SUBNET", SUBNET)
-        .env("LAB_TIMEOUT", "180");
-    finish(&mut command);
+/// The lowest lab number that no running test uses.
+fn reserve_lab() -> (u8, Flock<File>) {
+    for number in 0..u8::MAX {
+        let file = File::create(format!("{}/bare-lab-{number}", env!("CARGO_TARGET_TMPDIR"))).unwrap();
+        if let Ok(lock) = Flock::lock(file, FlockArg::LockExclusiveNonblock) {
+            return (number, lock);
+        }
+    }
+    panic!("all labs are in use");
 }
 
 /// Runs a program to its end, whatever time it takes; what it printed.
@@ -93,38 +91,83 @@ fn finish(command: &mut Command) -> String {
 impl Drop for Nodes {
     /// `KEEP=1` leaves the nodes of a failed test for inspection.
     fn drop(&mut self) {
-        if !std::thread::panicking() || std::env::var_os("KEEP").is_none() {
-            lab(&["down"]);
+        if std::thread::panicking() && std::env::var_os("KEEP").is_some() {
+            eprintln!("kept: LAB_NAME={} vagrant/lab", self.name);
+            std::mem::forget(self.reservation.take());
+        } else {
+            self.lab(&["down"]);
         }
     }
 }
 
 impl Nodes {
     fn start(count: usize, flavour: &str) -> Nodes {
-        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        lab(&["down"]);
-        let nodes = Nodes { _turn: turn };
-        lab(&["bare", "--nodes", &count.to_string(), "--flavour", flavour]);
+        let (number, lock) = reserve_lab();
+        let nodes = Nodes {
+            name: format!("baton-setup-{number}"),
+            net: format!("10.97.{number}"),
+            reservation: Some(lock),
+        };
+        nodes.lab(&["down"]);
+        nodes.lab(&["bare", "--nodes", &count.to_string(), "--flavour", flavour]);
         nodes.install_package("n1");
         nodes
+    }
+
+    /// Builds the image of the nodes if it is missing, which takes minutes.
+    fn lab(&self, arguments: &[&str]) {
+        let mut command = Command::new(LAB);
+        command
+            .args(arguments)
+            .env("LAB_NAME", &self.name)
+            .env("LAB_SUBNET", format!("{}.0/24", self.net))
+            .env("LAB_TIMEOUT", "180");
+        finish(&mut command);
+    }
+
+    fn container(&self, node: &str) -> String {
+        format!("{}-{node}", self.name)
+    }
+
+    fn fence_device(&self, nodes: &[&str]) -> String {
+        let plugs = nodes.iter().map(|node| format!("{node}:{}", self.container(node)));
+        let plugs: Vec<String> = plugs.collect();
+        format!("fence_baton backend=docker pcmk_host_map={}", plugs.join(";"))
+    }
+
+    /// The setup command for the first `count` nodes.
+    fn setup(&self, count: usize) -> String {
+        let names = &["n1", "n2", "n3"][..count];
+        format!(
+            "baton setup {} --address $VIP/24 --fence '{}' --without-drill --yes",
+            names.join(" "),
+            self.fence_device(names)
+        )
+    }
+
+    fn shell(&self, node: &str, script: &str) -> Command {
+        let mut command = Command::new("docker");
+        command.args(["exec", "--env", "NET", "--env", "VIP", &self.container(node)]);
+        command.args(["sh", "-c", script]);
+        command.env("NET", &self.net).env("VIP", format!("{}.100", self.net));
+        command
     }
 
     /// As on any Debian, this starts the single-node cluster of Corosync's package.
     fn install_package(&self, node: &str) {
         let install = "cat >/tmp/baton.deb && DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install -y /tmp/baton.deb";
-        let script = format!("cat {PACKAGES}/*.deb | docker exec --interactive {NAME}-{node} sh -c '{install}'");
+        let container = self.container(node);
+        let script = format!("cat {PACKAGES}/*.deb | docker exec --interactive {container} sh -c '{install}'");
         finish(Command::new("bash").args(["-o", "pipefail", "-c", &script]));
     }
 
     fn sh(&self, node: &str, script: &str) -> Ended {
-        let mut command = Command::new("docker");
-        command.args(["exec", &format!("{NAME}-{node}"), "sh", "-c", script]);
-        run(command)
+        run(self.shell(node, script))
     }
 
     /// Types a command on the first node, which may take minutes; what it printed.
     fn type_there(&self, typed: &str) -> String {
-        finish(Command::new("docker").args(["exec", &format!("{NAME}-n1"), "sh", "-c", typed]))
+        finish(&mut self.shell("n1", typed))
     }
 
     /// Waits until a command succeeds there.
@@ -145,8 +188,8 @@ impl Nodes {
     }
 
     fn reboot(&self, nodes: &[&str]) {
-        nodes.iter().for_each(|node| lab(&["shutdown", node]));
-        nodes.iter().for_each(|node| lab(&["poweron", node]));
+        nodes.iter().for_each(|node| self.lab(&["shutdown", node]));
+        nodes.iter().for_each(|node| self.lab(&["poweron", node]));
     }
 
     fn start_client(&self) {
@@ -162,7 +205,7 @@ impl Nodes {
     fn resume_client(&self, host: &str) {
         self.sh("n1", &format!("echo {host} >/tmp/host")).expect(0);
         let mut command = Command::new("docker");
-        command.args(["exec", "--detach", &format!("{NAME}-n1"), "sh", "-c", CLIENT]);
+        command.args(["exec", "--detach", &self.container("n1"), "sh", "-c", CLIENT]);
         run(command).expect(0);
         self.wait_for_writes();
     }
@@ -195,23 +238,12 @@ fn words(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// The command for so many nodes.
-fn setup(count: usize) -> String {
-    let names: Vec<String> = (1..=count).map(|number| format!("n{number}")).collect();
-    let plugs: Vec<String> = names.iter().map(|name| format!("{name}:{NAME}-{name}")).collect();
-    format!(
-        "baton setup {} --address {ADDRESS}/24 --fence 'fence_baton backend=docker pcmk_host_map={}' --without-drill --yes",
-        names.join(" "),
-        plugs.join(";")
-    )
-}
-
 /// n2 is a replica with a table of its own; a third node is a fresh installation.
 fn become_a_cluster(count: usize, flavour: &str) {
     let nodes = Nodes::start(count, flavour);
     let client = if flavour == "sid" { "mysql" } else { "mariadb" };
     data::start_replica_with_own_table(&nodes, client);
-    let setup = setup(count).replace(" --without-drill", "");
+    let setup = nodes.setup(count).replace(" --without-drill", "");
     data::check_dry_run(&nodes, &setup, client);
     failures::check_rollback(&nodes, &setup, client, &["n1", "n2"]);
     let began = Instant::now();
@@ -238,15 +270,15 @@ fn become_a_cluster(count: usize, flavour: &str) {
 
 /// n1 is primary.
 fn a_failover_loses_nothing(nodes: &Nodes, client: &str) {
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
+    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
     nodes.wait_for_writes();
-    lab(&["kill", "n1"]);
+    nodes.lab(&["kill", "n1"]);
     eprintln!(
         "after the crash of the primary, writes went on within {:?}",
         nodes.wait_for_writes()
     );
     nodes.stop_client();
-    let ask = format!("{client} --user=app --password=app --host={ADDRESS} --skip-column-names shop --execute");
+    let ask = format!("{client} --user=app --password=app --host=$VIP --skip-column-names shop --execute");
     let rows = nodes
         .sh("n1", &format!("{ask} 'SELECT COUNT(*) FROM orders' 2>/dev/null"))
         .stdout;
@@ -275,7 +307,7 @@ fn a_gigabyte_takes_less_than_five_minutes() {
     nodes.type_there(&format!("bash -s 1000 <<'END'\n{fill}END"));
     nodes.start_client();
     let began = Instant::now();
-    eprintln!("{}", nodes.type_there(&setup(2).replace(" --without-drill", "")));
+    eprintln!("{}", nodes.type_there(&nodes.setup(2).replace(" --without-drill", "")));
     eprintln!("1 GB in {:?}", began.elapsed());
     assert!(began.elapsed() < Duration::from_secs(300));
 }

@@ -28,32 +28,32 @@ fn blocks<const N: usize>(heading: &str) -> [&'static str; N] {
 }
 
 /// Runs a script that may take minutes, and returns its output.
-fn shell(node: &str, script: &str) -> String {
-    finish(Command::new("docker").args(["exec", &format!("{NAME}-{node}"), "sh", "-ec", script]))
+fn shell(nodes: &Nodes, node: &str, script: &str) -> String {
+    finish(&mut nodes.shell(node, &format!("set -e\n{script}")))
 }
 
-fn sql(node: &str, client: &str, statements: &str) -> String {
-    shell(node, &format!("{client} -Nr <<'END'\n{statements}\nEND"))
+fn sql(nodes: &Nodes, node: &str, client: &str, statements: &str) -> String {
+    shell(nodes, node, &format!("{client} -Nr <<'END'\n{statements}\nEND"))
 }
 
 /// Waits until n2 has applied everything, and the cluster is healthy.
 fn await_replica(nodes: &Nodes, client: &str) {
-    sql("n1", client, "CREATE DATABASE replicated");
+    sql(nodes, "n1", client, "CREATE DATABASE replicated");
     nodes.until("n2", &format!("{client} replicated -e 'DO 1'"));
-    sql("n1", client, "DROP DATABASE replicated");
+    sql(nodes, "n1", client, "DROP DATABASE replicated");
     nodes.until("n2", &format!("! {client} replicated -e 'DO 1'"));
     nodes.until("n1", "baton status");
     assert!(nodes.type_there("baton status || true").starts_with("n1 is primary"));
 }
 
 /// Runs the cron job on both nodes, in cron's environment. Returns the nodes that took a backup.
-fn run_backup(crontab: &str) -> Vec<&'static str> {
+fn run_backup(nodes: &Nodes, crontab: &str) -> Vec<&'static str> {
     let (_, command) = crontab.split_once(" root ").unwrap();
     let mut took_one = Vec::new();
     for node in ["n1", "n2"] {
-        let count = || shell(node, "find /var/backups -name data.sql.gz | wc -l");
+        let count = || shell(nodes, node, "find /var/backups -name data.sql.gz | wc -l");
         let before = count();
-        shell(node, &format!("env -i HOME=/root PATH=/usr/bin:/bin {command}"));
+        shell(nodes, node, &format!("env -i HOME=/root PATH=/usr/bin:/bin {command}"));
         if count() != before {
             took_one.push(node);
         }
@@ -65,41 +65,59 @@ fn run_backup(crontab: &str) -> Vec<&'static str> {
 pub(super) fn check_backup_and_restore(nodes: &Nodes, client: &str) {
     let [script, crontab] = blocks("Nightly backup");
     for node in ["n1", "n2"] {
-        shell(node, &format!("cat >{SCRIPT} <<'END'\n{script}END\nchmod 755 {SCRIPT}"));
+        shell(
+            nodes,
+            node,
+            &format!("cat >{SCRIPT} <<'END'\n{script}END\nchmod 755 {SCRIPT}"),
+        );
     }
-    sql("n1", client, SAMPLE);
-    let enable_events = sql("n1", client, ENABLE_EVENTS);
+    sql(nodes, "n1", client, SAMPLE);
+    let enable_events = sql(nodes, "n1", client, ENABLE_EVENTS);
     await_replica(nodes, client);
-    assert_eq!(run_backup(crontab), ["n2"]);
-    let name = shell("n2", "ls /var/backups/db");
+    assert_eq!(run_backup(nodes, crontab), ["n2"]);
+    let name = shell(nodes, "n2", "ls /var/backups/db");
 
     nodes.type_there("baton standby n2 --yes");
-    assert_eq!(run_backup(crontab), ["n1"]);
+    assert_eq!(run_backup(nodes, crontab), ["n1"]);
     nodes.type_there("baton unstandby n2");
     await_replica(nodes, client);
 
     let damage =
         "DROP USER reader@localhost; DROP ROLE readers; USE `old books`; DELETE FROM titles; DROP TRIGGER doubled;
         DROP PROCEDURE add_title; DROP EVENT yearly; CREATE TABLE later (id INT PRIMARY KEY)";
-    sql("n1", client, damage);
-    let copy = format!("docker cp {NAME}-n2:/var/backups/db - | docker cp - {NAME}-n1:/var/backups");
-    finish(Command::new("sh").args(["-c", &copy]));
+    sql(nodes, "n1", client, damage);
+    nodes.type_there("scp -rp n2:/var/backups/db /var/backups");
     for command in blocks::<2>("The whole cluster") {
-        shell("n1", &command.replace("BACKUP", name.trim()).replace("mariadb", client));
+        shell(
+            nodes,
+            "n1",
+            &command.replace("BACKUP", name.trim()).replace("mariadb", client),
+        );
     }
-    sql("n1", client, &format!("{enable_events} CALL `old books`.add_title(4)"));
+    sql(
+        nodes,
+        "n1",
+        client,
+        &format!("{enable_events} CALL `old books`.add_title(4)"),
+    );
     await_replica(nodes, client);
     let reader = format!("{client} --user=reader --password=Reads-b00ks-daily");
     for node in ["n1", "n2"] {
         let rows = sql(
+            nodes,
             node,
             &reader,
             "SET ROLE readers; SELECT id, HEX(cover) FROM `old books`.titles ORDER BY id",
         );
         assert_eq!(rows, "1\t00FF27\n2\tNULL\n8\tNULL\n", "{node}");
-        assert_eq!(sql(node, client, "SHOW TABLES FROM `old books`"), "titles\n", "{node}");
+        assert_eq!(
+            sql(nodes, node, client, "SHOW TABLES FROM `old books`"),
+            "titles\n",
+            "{node}"
+        );
     }
     sql(
+        nodes,
         "n1",
         client,
         "DROP DATABASE `old books`; DROP USER reader@localhost; DROP ROLE readers",
@@ -111,23 +129,25 @@ pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
     let [account, checksum, differences] = blocks("Comparing nodes");
     let table = "CREATE DATABASE compared; USE compared; CREATE TABLE equal (id INT PRIMARY KEY, v INT);
         CREATE TABLE drifted LIKE equal; INSERT INTO equal VALUES (1, 1); INSERT INTO drifted VALUES (1, 1)";
-    sql("n1", client, table);
-    shell("n1", &account.replace("mariadb", client));
+    sql(nodes, "n1", client, table);
+    shell(nodes, "n1", &account.replace("mariadb", client));
     await_replica(nodes, client);
     // MySQL's super_read_only stops even root.
     let drift = "SET sql_log_bin = 0; UPDATE compared.drifted SET v = 2";
     if client == "mysql" {
         let unlocked = format!("SET GLOBAL super_read_only = OFF; {drift}; SET GLOBAL super_read_only = ON");
-        sql("n2", client, &unlocked);
+        sql(nodes, "n2", client, &unlocked);
     } else {
-        sql("n2", client, drift);
+        sql(nodes, "n2", client, drift);
     }
 
-    let port = sql("n1", client, "SELECT @@port");
-    let checksum = checksum.replace("VIRTUAL_IP", ADDRESS).replace("3306", port.trim());
+    let port = sql(nodes, "n1", client, "SELECT @@port");
+    let checksum = checksum
+        .replace("VIRTUAL_IP", &format!("{}.100", nodes.net))
+        .replace("3306", port.trim());
     let script = format!("{INSTALL_TOOLKIT}\n{checksum}");
     if client == "mysql" {
-        let network = format!("--network=container:{NAME}-n1");
+        let network = format!("--network=container:{}", nodes.container("n1"));
         finish(Command::new("docker").args([
             "run",
             "--rm",
@@ -138,14 +158,15 @@ pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
             &script,
         ]));
     } else {
-        shell("n1", &script);
+        shell(nodes, "n1", &script);
     }
     await_replica(nodes, client);
     assert_eq!(
-        shell("n2", &differences.replace("mariadb", client)),
+        shell(nodes, "n2", &differences.replace("mariadb", client)),
         "compared\tdrifted\n"
     );
     sql(
+        nodes,
         "n1",
         client,
         "DROP DATABASE compared; DROP DATABASE percona; DROP USER checksum@'%'",

@@ -124,7 +124,7 @@ fn data_is_deleted_only_on_request() {
 }
 
 fn set_up_with_fence_file_and_discard_old(nodes: &Nodes) {
-    let setup = setup(2);
+    let setup = nodes.setup(2);
     let device = setup.split('\'').nth(1).unwrap();
     let setup = setup.replace(&format!("--fence '{device}'"), "--fence-file devices --discard-old");
     let with = |option: &str| format!("cd /root; (umask 077; echo '{device} {option}={SECRET}' >devices); {setup}");

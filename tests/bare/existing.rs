@@ -12,8 +12,8 @@ const PAIR: &str = r#"
         GRANT REPLICATION SLAVE ON *.* TO copy@'%'; CHANGE MASTER TO MASTER_HOST='n$((3 - number))',
         MASTER_USER='copy', MASTER_PASSWORD='copy', MASTER_USE_GTID=slave_pos; START SLAVE"
     mkdir -p /etc/keepalived
-    printf 'vrrp_instance db {\n interface eth0\n virtual_router_id 51\n priority %s\n unicast_peer {\n 10.97.0.%s\n }\n
-        virtual_ipaddress {\n 10.97.0.100\n }\n}\n' "$((200 - number))" "$((13 - number))" >/etc/keepalived/keepalived.conf
+    printf 'vrrp_instance db {\n interface eth0\n virtual_router_id 51\n priority %s\n unicast_peer {\n %s\n }\n
+        virtual_ipaddress {\n %s\n }\n}\n' "$((200 - number))" "$NET.$((13 - number))" "$VIP" >/etc/keepalived/keepalived.conf
     systemctl start keepalived"#;
 
 /// Nobody who uses the address notices more than one restart.
@@ -25,10 +25,10 @@ fn a_pair_with_keepalived_becomes_a_cluster() {
         .iter()
         .for_each(|node| drop(nodes.sh(node, PAIR).expect(0)));
     nodes.start_client();
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
+    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
     nodes.wait_for_writes();
     nodes.sh("n1", BROKEN).expect(0);
-    nodes.type_there(&format!("{}; [ $? = 2 ] && {FIXED}", setup(2)));
+    nodes.type_there(&format!("{}; [ $? = 2 ] && {FIXED}", nodes.setup(2)));
     nodes.wait_for_writes();
     for node in ["n1", "n2"] {
         nodes
@@ -38,14 +38,14 @@ fn a_pair_with_keepalived_becomes_a_cluster() {
             )
             .expect(0);
     }
-    nodes.type_there(&setup(2));
+    nodes.type_there(&nodes.setup(2));
     nodes.wait_for_writes();
     eprintln!("writes interrupted for {:?}", nodes.longest_gap());
     for node in ["n1", "n2"] {
         let left = nodes.sh(node, "pgrep -x keepalived; systemctl is-enabled keepalived");
         assert_eq!(left.stdout, "disabled\n", "{node}");
     }
-    lab(&["kill", "n1"]);
+    nodes.lab(&["kill", "n1"]);
     nodes.wait_for_writes();
 }
 
@@ -72,7 +72,7 @@ primitive sql ocf:heartbeat:mariadb params binary=/usr/sbin/mariadbd client_bina
     replication_user=copy replication_passwd=copy additional_parameters="--max-connections=222 --wait-timeout=99" \
     op monitor interval=3s role=Promoted op monitor interval=4s role=Unpromoted
 clone sql-all sql meta promotable=true notify=true
-primitive vip ocf:heartbeat:IPaddr2 params ip=10.97.0.100 cidr_netmask=24
+primitive vip ocf:heartbeat:IPaddr2 params ip=$VIP cidr_netmask=24
 colocation vip-with-sql inf: vip sql-all:Promoted
 order vip-after-sql Mandatory: sql-all:promote vip:start
 location rather-n1 sql-all role=Promoted 200: n1
@@ -100,13 +100,13 @@ fn adopt(configuration: &str) {
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
     nodes.type_there(configuration);
-    nodes.until("n1", &format!("ip address | grep {ADDRESS}"));
+    nodes.until("n1", "ip address | grep $VIP");
     nodes.start_client();
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
-    let told = nodes.type_there(&format!("{}; [ $? = 1 ]", setup(2)));
+    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
+    let told = nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(2)));
     assert!(told.contains("--adopt"), "{told}");
 
-    let adopt = setup(2).replace(&format!("n1 n2 --address {ADDRESS}/24"), "--adopt");
+    let adopt = nodes.setup(2).replace("n1 n2 --address $VIP/24", "--adopt");
     nodes.sh("n1", BROKEN).expect(0);
     let told = words(&nodes.type_there(&format!("{adopt}; [ $? = 2 ]")));
     assert!(told.contains("All nodes were rolled back"), "{told}");
@@ -131,16 +131,17 @@ fn adopt(configuration: &str) {
 #[ignore = "another image"]
 fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
     let nodes = Nodes::start(2, "bookworm");
-    nodes.type_there(&format!(
-        "ip address add {ADDRESS}/24 dev eth0 label eth0:1; mkdir -p /etc/network
-        printf 'auto eth0:1\niface eth0:1 inet static\n address {ADDRESS}/24\n' >/etc/network/interfaces
-        sed -i 's/^bind-address.*/bind-address = {ADDRESS}/' /etc/mysql/mariadb.conf.d/50-server.cnf"
-    ));
+    nodes.type_there(
+        "ip address add $VIP/24 dev eth0 label eth0:1; mkdir -p /etc/network
+        printf 'auto eth0:1\niface eth0:1 inet static\n address %s/24\n' $VIP >/etc/network/interfaces
+        sed -i \"s/^bind-address.*/bind-address = $VIP/\" /etc/mysql/mariadb.conf.d/50-server.cnf",
+    );
     nodes.start_client();
     nodes.type_there("systemctl restart mariadb");
-    nodes.type_there(&format!("echo {ADDRESS} >/tmp/host"));
-    let told = words(&nodes.type_there(&setup(2)));
-    assert!(told.contains("open only to the nodes, 10.97.0.0/24,"), "{told}");
+    nodes.type_there("echo $VIP >/tmp/host");
+    let told = words(&nodes.type_there(&nodes.setup(2)));
+    let open = format!("open only to the nodes, {}.0/24,", nodes.net);
+    assert!(told.contains(&open), "{told}");
     nodes.sh("n1", "grep -v '^#' /etc/network/interfaces").expect(1);
     nodes
         .sh(

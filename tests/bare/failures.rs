@@ -13,7 +13,7 @@ const OLD_CLUSTER: &str = r#"
 
 /// An account for replicas that wins over one for all hosts, and data from before MariaDB made one for its own backups.
 const OLD_ACCOUNTS: &str =
-    "mariadb --execute \"CREATE USER replica@'10.97.0.%' IDENTIFIED BY 'other'; DROP USER mysql@localhost\"";
+    "mariadb --execute \"CREATE USER replica@'$NET.%' IDENTIFIED BY 'other'; DROP USER mysql@localhost\"";
 
 #[test]
 #[ignore = "two minutes"]
@@ -24,11 +24,11 @@ fn what_is_old_or_mistyped_stops_nobody() {
     nodes.sh("n2", OLD_CLUSTER).expect(0);
     let servers = || ["n1", "n2"].map(|node| nodes.sh(node, "pgrep -x mariadbd").expect(0).stdout);
     let before = servers();
-    let mistyped = setup(2).replace("backend=", "usrname=x backend=");
+    let mistyped = nodes.setup(2).replace("backend=", "usrname=x backend=");
     let told = nodes.type_there(&format!("{mistyped}; [ $? = 2 ]"));
     assert!(told.contains(r#"parameter "usrname" is not known"#), "{told}");
     assert_eq!(servers(), before, "a server was stopped for nothing");
-    nodes.type_there(&setup(2));
+    nodes.type_there(&nodes.setup(2));
     let old = nodes.sh("n1", "crm_attribute --name old --query --quiet").stdout;
     assert_eq!(old, "", "the old configuration came back");
     nodes.wait_for_writes();
@@ -93,7 +93,7 @@ fn a_machine_without_ssh_joins() {
     nodes.start_client();
     nodes.install_package("n2");
     nodes.sh("n2", "rm /root/.ssh/authorized_keys").expect(0);
-    begin_until(&nodes, &setup(2), "", "Waiting for");
+    begin_until(&nodes, &nodes.setup(2), "", "Waiting for");
     let join = nodes.type_there("grep --only-matching 'echo.*baton join n1' /tmp/told");
     for (node, typed, why) in [
         ("n2", join.replace(" |", "0 |"), "this token is mistyped"),
@@ -125,10 +125,10 @@ fn it_is_interrupted_at_each_step_and_repeated() {
     let kill = || signal("KILL");
     let lose_ssh = || nodes.until("n1", "pkill -KILL --exact ssh");
     let reboot = || {
-        lab(&["poweroff", "n2"]);
+        nodes.lab(&["poweroff", "n2"]);
         // It may have noticed by itself.
         nodes.sh("n1", "pkill -INT --full '^baton setup'");
-        lab(&["poweron", "n2"]);
+        nodes.lab(&["poweron", "n2"]);
         nodes.until("n1", "ssh n2 crm_mon --one-shot | grep 'with quorum'");
     };
     let steps: [(&str, &dyn Fn()); 7] = [
@@ -144,12 +144,12 @@ fn it_is_interrupted_at_each_step_and_repeated() {
         ("The data on n2 will be replaced", &reboot),
     ];
     for (words, interrupt) in steps {
-        begin_until(&nodes, &setup(2), "", words);
+        begin_until(&nodes, &nodes.setup(2), "", words);
         interrupt();
         eprintln!("{}", end(&nodes));
         nodes.wait_for_writes();
     }
-    nodes.type_there(&setup(2));
+    nodes.type_there(&nodes.setup(2));
     a_failover_loses_nothing(&nodes, "mariadb");
 }
 
@@ -167,10 +167,10 @@ fn the_primary_loses_its_power_at_each_step() {
         ("The data on n2 will be replaced", "true"),
     ];
     for (words, condition) in steps {
-        begin_until(&nodes, &setup(2), "", words);
+        begin_until(&nodes, &nodes.setup(2), "", words);
         nodes.until("n1", condition);
-        lab(&["poweroff", "n1"]);
-        lab(&["poweron", "n1"]);
+        nodes.lab(&["poweroff", "n1"]);
+        nodes.lab(&["poweron", "n1"]);
         eprintln!("off after: {words}, {condition}");
         // Where the cluster has the database, it has to see to this machine first.
         nodes.until(
@@ -180,7 +180,7 @@ fn the_primary_loses_its_power_at_each_step() {
         );
         nodes.type_there("mariadb --execute 'INSERT INTO log.boots VALUES ()'");
     }
-    nodes.type_there(&setup(2));
+    nodes.type_there(&nodes.setup(2));
     nodes
         .sh("n2", "mariadb --execute 'SELECT COUNT(*) FROM log.boots' | grep -x 5")
         .expect(0);

@@ -46,7 +46,7 @@ pub(super) fn check_removal_through_join(nodes: &Nodes, client: &str) {
     let told = end(nodes);
     assert!(told.ends_with("ended with 0\n"), "{told}");
     nodes.type_there(&format!(
-        "{client} --user=app --password=app --host={ADDRESS} -e 'INSERT INTO shop.log VALUES (-1)'"
+        "{client} --user=app --password=app --host=$VIP -e 'INSERT INTO shop.log VALUES (-1)'"
     ));
     nodes.until(
         "n2",
@@ -90,12 +90,12 @@ fn a_server_is_added_and_another_one_leaves() {
             "mkdir -p /etc/corosync; head -c 256 /dev/urandom | tee /tmp/key >/etc/corosync/authkey",
         )
         .expect(0);
-    nodes.type_there(&setup(2));
+    nodes.type_there(&nodes.setup(2));
     nodes.sh("n1", "true >/tmp/times").expect(0);
     let own = "/etc/mysql/mariadb.conf.d/zz-baton.cnf";
     nodes.sh("n1", &format!("echo '# mine' >>{own}")).expect(0);
     nodes.sh("n1", EDIT_COROSYNC).expect(0);
-    let device = format!("fence_baton backend=docker pcmk_host_map=n3:{NAME}-n3");
+    let device = nodes.fence_device(&["n3"]);
     let add = format!("baton add n3 --fence '{device}' --yes");
     // Somebody presses Ctrl-C while packages are installed there: the others do not count on that node yet.
     nodes.sh("n1", &format!("timeout --signal=INT 4 {add}"));
@@ -106,7 +106,7 @@ fn a_server_is_added_and_another_one_leaves() {
     check_failed_addition(&nodes, &add);
     nodes.type_there(&add);
     nodes.type_there("ssh n3 cat /etc/corosync/authkey | cmp /tmp/key");
-    nodes.sh("n1", "nft list table inet baton | grep 10.97.0.12").expect(0);
+    nodes.sh("n1", "nft list table inet baton | grep $NET.12").expect(0);
     nodes.sh("n1", &format!("grep '# mine' {own}")).expect(0);
     let told = nodes.type_there("baton remove n2 --yes");
     assert!(told.contains("n2 was removed"), "{told}");
@@ -115,7 +115,7 @@ fn a_server_is_added_and_another_one_leaves() {
         nodes
             .sh(node, "grep 'sched_rr: no' /etc/corosync/corosync.conf")
             .expect(0);
-        nodes.sh(node, "nft list table inet baton | grep 10.97.0.12").expect(1);
+        nodes.sh(node, "nft list table inet baton | grep $NET.12").expect(1);
     }
     nodes.wait_for_writes();
     let gap = nodes.longest_gap();
@@ -123,8 +123,8 @@ fn a_server_is_added_and_another_one_leaves() {
     let members = nodes.sh("n1", "corosync-quorumtool -l").stdout;
     assert!(members.contains("n3") && !members.contains("n2"), "{members}");
     nodes.sh("n1", "baton status").expect(0);
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
-    lab(&["kill", "n1"]);
+    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
+    nodes.lab(&["kill", "n1"]);
     nodes.wait_for_writes();
     let status = nodes.sh("n3", "baton status").stdout;
     assert!(status.contains(" is primary since"), "{status}");
@@ -136,8 +136,8 @@ fn a_server_is_added_and_another_one_leaves() {
 fn a_third_machine_only_votes() {
     let nodes = Nodes::start(3, "trixie");
     nodes.start_client();
-    nodes.type_there(&setup(3).replace(" n3 ", " --witness n3 "));
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
+    nodes.type_there(&nodes.setup(3).replace(" n3 ", " --witness n3 "));
+    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
     let status = nodes.sh("n1", "baton status").expect(0).stdout;
     assert!(status.contains("n2") && !status.contains("n3"), "{status}");
     // Whatever it serves itself goes on.
@@ -146,10 +146,10 @@ fn a_third_machine_only_votes() {
     let votes = "corosync-quorumtool -s | grep -E 'Total votes|Flags'";
     let with = nodes.sh("n1", votes).stdout;
     assert!(with.contains(" 3") && !with.contains("2Node"), "{with}");
-    lab(&["kill", "n1"]);
+    nodes.lab(&["kill", "n1"]);
     nodes.wait_for_writes();
     // It becomes a server, and leaves.
-    let device = format!("fence_baton backend=docker pcmk_host_map=n3:{NAME}-n3");
+    let device = nodes.fence_device(&["n3"]);
     nodes.type_there(&format!("baton add n3 --fence '{device}' --yes"));
     let status = nodes.sh("n1", "baton status").stdout;
     assert!(status.contains("n3"), "{status}");
@@ -165,8 +165,8 @@ fn a_third_machine_only_votes() {
 fn a_cluster_ends_and_its_servers_go_on() {
     let nodes = Nodes::start(3, "trixie");
     nodes.start_client();
-    nodes.type_there(&setup(3));
-    nodes.sh("n1", &format!("echo {ADDRESS} >/tmp/host")).expect(0);
+    nodes.type_there(&nodes.setup(3));
+    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
     nodes.wait_for_writes();
     nodes.sh("n1", "true >/tmp/times").expect(0);
     nodes.type_there("baton remove --all --yes");
@@ -183,6 +183,6 @@ fn a_cluster_ends_and_its_servers_go_on() {
         nodes.until(node, &format!("{has_all} | grep -x 1"));
     }
     // And back again: the address is in use, and the replicas are known as such.
-    nodes.type_there(&setup(3));
+    nodes.type_there(&nodes.setup(3));
     nodes.wait_for_writes();
 }

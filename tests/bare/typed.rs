@@ -12,13 +12,13 @@ const OBSTACLES: [[&str; 4]; 6] = [
     ],
     [
         "n2",
-        "ip address add 10.97.0.100/24 dev eth0",
+        "ip address add $VIP/24 dev eth0",
         "move the address to n1",
-        "ip address del 10.97.0.100/24 dev eth0",
+        "ip address del $VIP/24 dev eth0",
     ],
     [
         "n1",
-        "mkdir /etc/netplan; echo '- 10.97.0.100/24' >/etc/netplan/a.yaml",
+        "mkdir /etc/netplan; echo - $VIP/24 >/etc/netplan/a.yaml",
         "editor +1 /etc/netplan/a.yaml",
         "rm -r /etc/netplan",
     ],
@@ -58,13 +58,13 @@ fn each_obstacle_is_told_and_nothing_is_changed() {
     for [node, put, said, take] in OBSTACLES {
         nodes.sh(node, put).expect(0);
         let before = state(&nodes);
-        let told = nodes.type_there(&format!("{}; [ $? = 1 ]", setup(2)));
+        let told = nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(2)));
         assert!(words(&told).contains(said), "{told}");
         assert_eq!(state(&nodes), before, "{put}");
         nodes.sh(node, take).expect(0);
     }
     let before = state(&nodes);
-    let told = nodes.type_there(&format!("{} --dry-run", setup(2)));
+    let told = nodes.type_there(&format!("{} --dry-run", nodes.setup(2)));
     for line in [
         "apt-get install",
         "server_id = 2",
@@ -83,8 +83,8 @@ fn what_is_left_open_is_asked_and_the_port_stays_closed_to_others() {
     let nodes = Nodes::start(3, "trixie");
     nodes.start_client();
     nodes.sh("n2", "mariadb --execute 'CREATE DATABASE blog'").expect(0);
-    let short = format!("baton setup n1 n2 --address {ADDRESS}/24");
-    let device = |node| format!("fence_baton backend=docker pcmk_host_map={node}:{NAME}-{node}");
+    let short = "baton setup n1 n2 --address $VIP/24";
+    let device = |node| nodes.fence_device(&[node]);
     // The no to the drill is repeated: ssh swallows what is typed during the copy.
     let answers = ["n7", "n1", "ipmi", &device("n1"), &device("n2"), "y"].join("\n");
     let told = nodes.type_there(&format!(
@@ -98,12 +98,12 @@ fn what_is_left_open_is_asked_and_the_port_stays_closed_to_others() {
 
     let ask = |host| format!("mariadb --user=app --password=app --host={host} --execute");
     let reaches = |node, host| nodes.sh(node, &format!("{} 'DO 1'", ask(host))).code == 0;
-    assert!(reaches("n2", ADDRESS) && !reaches("n3", ADDRESS) && !reaches("n3", "n2"));
-    nodes.type_there(&format!("{short} --yes --client 10.97.0.13 && {short} --yes"));
-    assert!(reaches("n3", ADDRESS) && reaches("n3", "n2"));
-    nodes.sh("n3", &format!("{} 'DO SLEEP(99)' >/dev/null 2>&1 &", ask(ADDRESS)));
+    assert!(reaches("n2", "$VIP") && !reaches("n3", "$VIP") && !reaches("n3", "n2"));
+    nodes.type_there(&format!("{short} --yes --client $NET.13 && {short} --yes"));
+    assert!(reaches("n3", "$VIP") && reaches("n3", "n2"));
+    nodes.sh("n3", &format!("{} 'DO SLEEP(99)' >/dev/null 2>&1 &", ask("$VIP")));
     nodes.until("n1", "mariadb-admin processlist | grep SLEEP");
     let told = nodes.type_there(&format!("{short} --yes --client 192.0.2.0/24; [ $? = 1 ]"));
-    assert!(told.contains("--client 10.97.0.13"), "{told}");
+    assert!(told.contains(&format!("--client {}.13", nodes.net)), "{told}");
     a_failover_loses_nothing(&nodes, "mariadb");
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Turns a fresh installation into a server with years of use behind it. usage: used-server.sh mariadb|mysql
+# Turns a fresh installation into a server with years of use behind it. usage: used-server.sh mariadb|mysql TABLES
 set -Eeuo pipefail
 client=$1
+tables=$2
 
 systemctl stop "$client"
 install -d -o mysql -g mysql -m 750 /srv/db /srv/spool /var/log/mysql
@@ -49,7 +50,7 @@ systemctl enable --now worker
 
 {
     echo 'CREATE DATABASE archive; USE archive;'
-    seq --format 'CREATE TABLE t%g (id INT PRIMARY KEY);' "${TABLES:-1300}"
+    seq --format 'CREATE TABLE t%g (id INT PRIMARY KEY);' "$tables"
 } | "$client"
 "$client" <<'END'
 CREATE DATABASE blog;

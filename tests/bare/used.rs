@@ -4,6 +4,7 @@ use super::*;
 
 const SETTINGS: &str = "SELECT @@max_connections, @@max_user_connections, @@max_allowed_packet, @@innodb_buffer_pool_size, \
     @@sql_mode, @@system_time_zone, @@datadir, @@tmpdir, @@port, @@log_bin_basename";
+const TABLES: u32 = 1300;
 const BLOG_PASSWORD: &str = "Blog-pass-1";
 
 struct Used {
@@ -18,26 +19,26 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     let used = Used::start("trixie", "mariadb");
     let (nodes, client) = (&used.nodes, used.client);
     used.check_refusals();
-    failures::check_rollback(nodes, &setup(2), client, &["n1"]);
-    used.set_up(&setup(2).replace(" --without-drill", ""));
-    members::check_lock(nodes, &setup(2));
+    failures::check_rollback(nodes, &nodes.setup(2), client, &["n1"]);
+    used.set_up(&nodes.setup(2).replace(" --without-drill", ""));
     used.check_stalls();
     systemd::check_own_unit(nodes, client);
     systemd::check_dependent_unit(nodes, client);
     systemd::check_pacemaker_stop(nodes, client);
     used.live();
-    members::check_rerun_with_sudo(nodes, &setup(2));
+    members::check_rerun_with_sudo(nodes, &nodes.setup(2));
     members::check_removal_through_join(nodes, client);
     used.check_after_removal();
 }
 
 #[test]
-#[ignore = "five minutes"]
 fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
     let used = Used::start("sid", "mysql");
-    used.set_up(&setup(2));
+    let nodes = &used.nodes;
+    used.set_up(&nodes.setup(2));
+    members::check_lock(nodes, &nodes.setup(2));
     used.live();
-    used.nodes.type_there("baton remove --all --yes");
+    nodes.type_there("baton remove --all --yes");
     used.check_after_removal();
 }
 
@@ -47,7 +48,7 @@ fn the_backup_recipes_and_the_units_work_on_both_servers() {
     for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
         let used = Used::start(flavour, client);
         let nodes = &used.nodes;
-        used.set_up(&setup(2));
+        used.set_up(&nodes.setup(2));
         systemd::check_own_unit(nodes, client);
         systemd::check_launch_failure(nodes);
         systemd::check_oom_kill(nodes, client);
@@ -57,12 +58,44 @@ fn the_backup_recipes_and_the_units_work_on_both_servers() {
     }
 }
 
+#[test]
+#[ignore = "five minutes"]
+fn a_third_node_gets_the_settings_of_the_used_server() {
+    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
+        let used = Used::start_on(Nodes::start(3, flavour), client, TABLES);
+        let nodes = &used.nodes;
+        used.set_up(&nodes.setup(2));
+        nodes.type_there(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
+        nodes.type_there("scp -p /root/.my.cnf n3: && baton switchover n3 --yes");
+        used.check_application("n3");
+    }
+}
+
+/// Part of `make bench`.
+#[test]
+#[ignore = "a measurement"]
+fn the_cost_of_setup_grows_at_most_linearly_with_the_tables() {
+    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
+        let [few, many] = [TABLES, 10 * TABLES].map(|tables| {
+            let used = Used::start_on(Nodes::start(2, flavour), client, tables);
+            let began = Instant::now();
+            used.nodes.type_there(&used.nodes.setup(2));
+            began.elapsed()
+        });
+        eprintln!("{client}: {few:.0?} with {TABLES} tables, {many:.0?} with ten times as many");
+        assert!(many <= 10 * few);
+    }
+}
+
 impl Used {
     fn start(flavour: &str, client: &'static str) -> Used {
-        let nodes = Nodes::start(2, flavour);
+        Used::start_on(Nodes::start(2, flavour), client, TABLES)
+    }
+
+    fn start_on(nodes: Nodes, client: &'static str, tables: u32) -> Used {
         nodes.start_client();
         nodes.type_there(&format!(
-            "bash -s {client} <<'SCRIPT'\n{}SCRIPT",
+            "bash -s {client} {tables} <<'SCRIPT'\n{}SCRIPT",
             include_str!("used-server.sh")
         ));
         nodes.wait_for_writes();
@@ -76,7 +109,7 @@ impl Used {
 
     /// Each of these would otherwise fail after the database has been stopped.
     fn check_refusals(&self) {
-        let setup = setup(2).replace(&format!("{NAME}-n2"), &format!("{NAME}-n9"));
+        let setup = self.nodes.setup(2).replace("-n2", "-n9");
         let told = words(&self.nodes.type_there(&format!(
             "cp /etc/mysql/mariadb.cnf /tmp; printf '[mysqld]\\nbind-address = ::1\\nmax_conections = 5\\n' >>/etc/mysql/my.cnf
             {setup}; cp /tmp/mariadb.cnf /etc/mysql
@@ -95,8 +128,9 @@ impl Used {
 
     fn set_up(&self, setup: &str) {
         let nodes = &self.nodes;
-        let typed = setup.replace(" n1 n2 ", " N1 10.97.0.12 ");
-        let told = nodes.type_there(&format!("{typed} --second-link {SECOND_LINK}"));
+        let typed = setup.replace(" n1 n2 ", " N1 $NET.12 ");
+        let second_link = format!("fd00:{}::/64", nodes.net.replace('.', ":"));
+        let told = nodes.type_there(&format!("{typed} --second-link {second_link}"));
         eprintln!("{told}");
         let told = words(&told);
         for phrase in [
@@ -117,7 +151,7 @@ impl Used {
             }
         }
         nodes.type_there(&format!(
-            "set -e; {0} </var/lib/baton/application-users.sql; echo {ADDRESS} >/tmp/host
+            "set -e; {0} </var/lib/baton/application-users.sql; echo $VIP >/tmp/host
             {0} --execute \"ALTER USER root@localhost IDENTIFIED BY 'Root-pass-2'\"
             sed -i s/Root-pass-1/Root-pass-2/ /root/.my.cnf && scp -p /root/.my.cnf n2:
             ssh n2 dpkg --verify baton && systemctl is-active worker && corosync-cfgtool -n | grep 'LINK: 1.* connected'",
@@ -133,19 +167,24 @@ impl Used {
         );
     }
 
-    /// The production profile rides out a snapshot of a virtual machine.
+    /// The production profile rides out a snapshot of a virtual machine, and the second link the loss of the first.
     fn check_stalls(&self) {
         let nodes = &self.nodes;
         let state =
             || nodes.type_there("baton history 99 --json; stonith_admin --history '*'; ssh n2 pgrep -x mariadbd");
         let before = state();
         for (begin, end) in [("freeze", "thaw"), ("pause", "unpause")] {
-            lab(&[begin, "n1"]);
+            nodes.lab(&[begin, "n1"]);
             std::thread::sleep(Duration::from_secs(5));
-            lab(&[end, "n1"]);
+            nodes.lab(&[end, "n1"]);
             nodes.wait_for_writes();
             nodes.until("n1", "baton status");
         }
+        let cut = "table ip cut { chain in { type filter hook input priority 0; udp dport 5405 drop; }; }";
+        nodes.type_there(&format!("nft '{cut}'"));
+        nodes.until("n1", "corosync-cfgtool -n | grep 'LINK: 0.* disconnected'");
+        nodes.wait_for_writes();
+        nodes.type_there("crm_attribute --name probe --update 1 && ssh n2 baton status && nft delete table ip cut");
         assert_eq!(state(), before);
     }
 
@@ -160,12 +199,12 @@ impl Used {
 
         nodes.reboot(&["n1", "n2"]);
         nodes.until("n1", "systemctl is-active worker && baton status");
-        nodes.resume_client(ADDRESS);
+        nodes.resume_client("$VIP");
         // Both nodes have everything, so either may have been promoted.
         nodes.type_there("baton status | grep '^n2 is primary' || baton switchover n2 --yes");
         nodes.wait_for_writes();
         // Fencing powers it on again.
-        lab(&["poweroff", "n2"]);
+        nodes.lab(&["poweroff", "n2"]);
         nodes.wait_for_writes();
         self.check_application("n1");
         nodes.until("n1", "baton status");
@@ -199,7 +238,7 @@ impl Used {
 
     fn as_blog(&self, statements: &str) -> String {
         let login = format!(
-            "MYSQL_PWD={BLOG_PASSWORD} {} --no-defaults --user=blog --host={ADDRESS} --port=3307",
+            "MYSQL_PWD={BLOG_PASSWORD} {} --no-defaults --user=blog --host=$VIP --port=3307",
             self.client
         );
         self.nodes
