@@ -62,6 +62,7 @@ pub(crate) struct Failure {
     pub(crate) resource: String,
     pub(crate) operation: String,
     pub(crate) node: String,
+    /// The agent's exit reason, or else how the action ended.
     pub(crate) reason: String,
 }
 
@@ -164,7 +165,12 @@ fn instance(element: &Element) -> Instance {
 
 /// `op_key="db_monitor_1000"`.
 fn failure(element: &Element) -> Failure {
-    let reason = element.text("exitreason");
+    let reason = match (element.text("exitreason"), element.text("status")) {
+        ("" | "none", "complete") => &format!("the agent exited with code {}", element.text("exitcode")),
+        // For example "Timed Out".
+        ("" | "none", status) => &format!("Pacemaker reports \"{status}\""),
+        (reason, _) => reason,
+    };
     let mut key = element.text("op_key").rsplitn(3, '_').skip(1);
     let operation = key.next().unwrap_or_default().to_owned();
     Failure {
@@ -221,5 +227,16 @@ mod tests {
             ("my_db", "monitor")
         );
         assert_eq!(failure.reason, "\"/\" is full");
+    }
+
+    #[test]
+    fn a_failure_without_an_exit_reason_says_how_the_action_ended() {
+        for (attributes, expected) in [
+            ("exitreason='' status='Timed Out'", "Pacemaker reports \"Timed Out\""),
+            ("exitreason='none' status='complete'", "the agent exited with code 1"),
+        ] {
+            let element = Element::parse(&format!("<failure exitcode='1' {attributes}/>")).unwrap();
+            assert_eq!(failure(&element).reason, expected);
+        }
     }
 }

@@ -145,10 +145,7 @@ pub(super) fn await_promotion() -> Result<()> {
         let own = overview.member(&node);
         if let Some(shortened) = context.start_failure(&node) {
             let failure = own.and_then(|member| member.failure_of(FailedAction::Start));
-            problems = match failure.map_or(shortened, |failure| &failure.reason) {
-                "" => String::new(),
-                reason => format!(": {reason}"),
-            };
+            problems = format!(": {}", failure.map_or(shortened, |failure| &failure.reason));
             return Err(Error::State("the server did not start under Pacemaker".to_owned()));
         }
         let summary = summarize(&context, &overview);

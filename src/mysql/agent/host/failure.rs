@@ -21,7 +21,10 @@ impl Host<'_> {
     pub(crate) fn note_result(&self, action: FailedAction, result: &Result<Outcome>) {
         let noted = match result {
             Ok(outcome) if outcome.code == OcfCode::Success => self.withdraw_failure(),
-            Ok(outcome) => self.publish_failure(action, outcome.reason.clone().unwrap_or_default(), None),
+            Ok(outcome) => {
+                let code = format!("the agent exited with code {}", outcome.code.number());
+                self.publish_failure(action, outcome.reason.clone().unwrap_or(code), None)
+            }
             Err(error) => {
                 let needs_rebuild = matches!(error.cause(), Error::NeedsRebuild(_));
                 self.publish_failure(action, error.to_string(), needs_rebuild.then_some(Cure::Rebuild))
