@@ -2,6 +2,7 @@
 //!
 //! Every connection has a time limit for each answer. A statement that carries a password is never shown.
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -10,9 +11,7 @@ use mysql::{ClientIdentity, Conn, DriverError, OptsBuilder, SslOpts, Value};
 
 use crate::error::{Error, Result};
 use crate::mysql::config::credentials::{Login, Secret};
-use crate::sys::deadline::Deadline;
 use crate::sys::limit::within;
-use crate::sys::resolve;
 
 /// Every session variable that baton's statements depend on. MariaDB executes the first comment, MySQL the second.
 const SESSION: [&str; 2] = [
@@ -26,31 +25,19 @@ const SESSION: [&str; 2] = [
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Address {
     Socket(PathBuf),
-    Tcp { host: String, port: u16 },
-}
-
-impl Address {
-    /// Where a host is reached, in the order in which to try. The driver would look its name up without a deadline. But it
-    /// verifies a certificate for what it connects to: only there it gets the name, which somebody just answered for.
-    ///
-    /// # Errors
-    /// Those of [`resolve::addresses`].
-    pub(crate) fn of(host: &str, port: u16, login: &Login, deadline: Deadline) -> Result<Vec<Address>> {
-        let found = resolve::addresses(host, port, deadline)?;
-        let hosts = if login.tls.as_ref().is_some_and(|tls| tls.verify) {
-            vec![host.to_owned()]
-        } else {
-            found.iter().map(|address| address.ip().to_string()).collect()
-        };
-        Ok(hosts.into_iter().map(|host| Address::Tcp { host, port }).collect())
-    }
+    /// The driver tries only the first address of a host name. With `bind`, it tries all those of that address family.
+    Tcp {
+        host: String,
+        port: u16,
+        bind: Option<IpAddr>,
+    },
 }
 
 impl std::fmt::Display for Address {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Address::Socket(path) => write!(f, "{}", path.display()),
-            Address::Tcp { host, port } => write!(f, "{host}:{port}"),
+            Address::Tcp { host, port, .. } => write!(f, "{host}:{port}"),
         }
     }
 }
@@ -187,7 +174,10 @@ impl Connection {
             .init(SESSION.to_vec());
         options = match address {
             Address::Socket(path) => options.socket(Some(path.display().to_string())),
-            Address::Tcp { host, port } => options.ip_or_hostname(Some(host)).tcp_port(*port),
+            Address::Tcp { host, port, bind } => options
+                .ip_or_hostname(Some(host))
+                .tcp_port(*port)
+                .bind_address(bind.map(|ip| (ip, 0))),
         };
         if let Some(tls) = &login.tls {
             let identity = tls
@@ -291,6 +281,15 @@ fn classify(error: mysql::Error, shown: &str, address: &Address) -> Error {
             message: format!("the account requires authentication plugin {plugin}, which baton does not support"),
         },
         error if is_timeout(&error) => silent(address, shown),
+        // The driver's error is only that it could not bind for the other address family.
+        mysql::Error::DriverError(DriverError::CouldNotConnect(_))
+            if matches!(address, Address::Tcp { bind: Some(_), .. }) =>
+        {
+            Error::Connection {
+                address: address.to_string(),
+                message: format!("{shown}: no address of this host accepts the connection"),
+            }
+        }
         // Its own form is one for developers.
         mysql::Error::DriverError(error) => Error::Connection {
             address: address.to_string(),
