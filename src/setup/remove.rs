@@ -152,7 +152,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
     )
 }
 
-fn removal<'a>(context: &'a ClusterContext, facts: &[NodeFacts]) -> Result<Removal<'a>> {
+fn removal<'a>(context: &'a ClusterContext, facts: &'a [NodeFacts]) -> Result<Removal<'a>> {
     let database_nodes = context.nodes();
     let server = facts
         .iter()
@@ -165,6 +165,7 @@ fn removal<'a>(context: &'a ClusterContext, facts: &[NodeFacts]) -> Result<Remov
         product: server.product,
         port: server.port,
         database_nodes,
+        facts,
     })
 }
 

@@ -1,14 +1,17 @@
 //! The steps of `baton remove`.
 
+use std::path::Path;
+
 use ipnet::IpNet;
 
 use super::change::Change;
 use super::step::{Action, Phase, Step};
 use super::steps::enable;
 use crate::cluster::corosync::{self, CorosyncConf};
-use crate::mysql::admin::provision::Product;
+use crate::mysql::admin::provision::{Installed, Product};
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::systemd::Verb;
+use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, PASSWORD_FILE};
 
 /// The cluster as it is before the removal.
@@ -20,6 +23,7 @@ pub(crate) struct Removal<'a> {
     pub(crate) product: Product,
     pub(crate) port: u16,
     pub(crate) database_nodes: Vec<String>,
+    pub(crate) facts: &'a [NodeFacts],
 }
 
 impl Removal<'_> {
@@ -67,6 +71,15 @@ impl Removal<'_> {
     pub(crate) fn whole_cluster(mut self, vips: &[IpNet], uses_sbd: bool) -> Vec<Step> {
         let (local, unit, mut steps) = (self.local, self.product.unit(), Vec::new());
         let members = self.conf.node_ids();
+        let database_nodes = self
+            .facts
+            .iter()
+            .filter(|facts| self.database_nodes.contains(&facts.node));
+        steps.extend(Step::on_each(
+            "Set datadir to the cluster's data directory where the option files name another one",
+            Phase::Removal,
+            database_nodes.filter_map(|facts| Some((facts.node.clone(), vec![keep_datadir(facts.server.as_ref()?)?]))),
+        ));
         if uses_sbd {
             // The watchdog resets a node without quorum, and one of two when the other leaves. So the member list is kept.
             self.conf.set_votes(local, members.len());
@@ -147,6 +160,25 @@ impl Removal<'_> {
     }
 }
 
+/// Only the agent overrides a node's own `datadir`. The distribution's unit would start on the data from before setup.
+fn keep_datadir(server: &Installed) -> Option<Change> {
+    let mut values = server.options.iter().filter(|(name, _)| *name == "datadir");
+    if server.running {
+        // The agent's command line comes after the option files.
+        values.next_back();
+    }
+    let (_, configured) = values.next_back()?;
+    if Path::new(configured) == Path::new(&server.datadir) {
+        return None;
+    }
+    let file = server.product.settings_file().with_file_name("zz-baton-datadir.cnf");
+    let text = format!(
+        "# Written by `baton remove --all`.\n[mysqld]\ndatadir = \"{}\"\n",
+        server.datadir
+    );
+    Some(Change::write(file, text))
+}
+
 fn leave() -> Vec<Change> {
     let mut changes = vec![Change::LeaveCluster];
     changes.extend(
@@ -159,4 +191,32 @@ fn leave() -> Vec<Change> {
         .map(|file| Change::RemoveFile(file.into())),
     );
     changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{edit, nodes};
+    use super::*;
+    use crate::mysql::admin::provision::Configured;
+
+    #[test]
+    fn a_node_whose_option_files_name_another_data_directory_keeps_the_clusters_data() {
+        let mut facts = nodes(1);
+        let server = edit(&mut facts[0]);
+        server.datadir = "/var/lib/mariadb".to_owned();
+        for (running, options, is_overridden) in [
+            (true, "--datadir=/var/lib/mysql --datadir=/var/lib/mariadb", true),
+            (false, "--datadir=/var/lib/mysql", true),
+            (true, "--datadir=/var/lib/mariadb", false),
+            (false, "--datadir=/var/lib/mysql --datadir=/var/lib/mariadb/", false),
+        ] {
+            (server.running, server.options) = (running, Configured::parse(options));
+            let commands = keep_datadir(server).map(|change| change.commands()).unwrap_or_default();
+            assert_eq!(
+                commands.contains("datadir = \"/var/lib/mariadb\""),
+                is_overridden,
+                "{options}"
+            );
+        }
+    }
 }
