@@ -390,4 +390,10 @@ mod tests {
         assert_eq!(context.primary().as_deref(), Some("n2"));
         assert_eq!(context.nodes(), ["n2"]);
     }
+
+    #[test]
+    fn a_cluster_without_a_database_is_pointed_to_setup() {
+        let error = database(&Configuration::parse("<cib/>", "").unwrap(), None).unwrap_err();
+        assert!(error.to_string().contains("run `baton setup`"), "{error}");
+    }
 }

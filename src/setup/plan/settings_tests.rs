@@ -35,6 +35,17 @@ fn an_existing_binary_log_keeps_its_name_and_a_new_one_expires() {
 }
 
 #[test]
+fn an_applier_that_cannot_preserve_the_commit_order_is_changed() {
+    let (spec, mut nodes) = (spec(2), nodes(2));
+    set(&mut nodes[0], "replica_parallel_type", "DATABASE");
+    let changed = Layout::new(&spec, &nodes, false).unwrap().changed_settings();
+    assert!(
+        changed.contains(&"replica_parallel_type: DATABASE -> LOGICAL_CLOCK".to_owned()),
+        "{changed:?}"
+    );
+}
+
+#[test]
 fn server_ids_are_kept_and_new_ones_avoid_external_replicas() {
     let (spec, mut nodes) = (spec(3), nodes(3));
     for (node, id) in nodes.iter_mut().zip(["7", "7", "3"]) {
