@@ -92,6 +92,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         // Pacemaker kills the whole process group of an action that takes too long.
         nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
     }
+    context.settle()?;
     let told = match plan(context, options)? {
         Answer::Yes(plan) => plan,
         Answer::No(reason) => return refuse(&reason),
@@ -102,7 +103,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         return Ok(Health::Degraded);
     }
     // It may have taken somebody long to answer.
-    context.refresh()?;
+    context.settle()?;
     let plan = match plan(context, options)? {
         Answer::Yes(plan) if plan.is_covered_by(&told) => plan,
         Answer::Yes(_) => {

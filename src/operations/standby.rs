@@ -27,6 +27,7 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
         output::say(&format!("{node} is already in standby."));
         return Ok(Health::Fine);
     }
+    context.settle()?;
     let is_primary = context.primary().as_deref() == Some(node);
     output::say(&format!(
         "The server on {node} will be stopped until you run `baton unstandby {node}`."
@@ -58,7 +59,7 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
 /// Moves the primary away if it is here, and stops the server.
 pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
     // It may have taken somebody long to answer.
-    context.refresh()?;
+    context.settle()?;
     if context.primary().as_deref() == Some(node) {
         match plan(context, None)? {
             Answer::No(reason) => {
@@ -146,6 +147,7 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
     if let Some(node) = node {
         context.require(node)?;
     }
+    context.settle()?;
     context.status()?;
     let mut nodes = context.nodes();
     nodes.retain(|other| node.is_none_or(|node| node == other));
@@ -233,6 +235,10 @@ fn options_are_valid(context: &ClusterContext, nodes: &[String]) -> bool {
 pub(crate) fn handover(limit: Duration) -> Result<Health> {
     for database in context::database_names(limit) {
         let mut context = ClusterContext::find(Some(&database), limit)?;
+        // A shutdown waits only if the roles are unclear.
+        if context.primary().is_none() {
+            context.settle()?;
+        }
         if context.primary().as_ref() != Some(&context.own_name) {
             continue;
         }
@@ -246,6 +252,16 @@ pub(crate) fn handover(limit: Duration) -> Result<Health> {
 }
 
 impl ClusterContext {
+    /// Reads the status again once Pacemaker is idle. It records the reload after a parameter change as a start, so the primary
+    /// is listed as a replica until its next monitor.
+    pub(crate) fn settle(&mut self) -> Result<()> {
+        if self.cluster.is_err() {
+            return Ok(());
+        }
+        self.await_idle(SETTLE);
+        self.refresh()
+    }
+
     /// Says what else stops with these nodes.
     pub(crate) fn name_others(&self, nodes: &[String]) {
         for (node, other) in nodes.iter().filter_map(|node| Some((node, self.other_primary(node)?))) {

@@ -37,6 +37,7 @@ pub(crate) struct Plan {
 }
 
 pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: bool, yes: bool) -> Result<Health> {
+    context.settle()?;
     let plan = match plan(context, wanted)? {
         Answer::Yes(plan) => plan,
         Answer::No(reason) => {
@@ -64,7 +65,7 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: b
         return Ok(Health::Degraded);
     }
     // The confirmation may have taken a long time.
-    context.refresh()?;
+    context.settle()?;
     match self::plan(context, Some(&plan.to))? {
         Answer::Yes(now) if now.from == plan.from => carry_out(context, &now),
         _ => {

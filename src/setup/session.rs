@@ -99,7 +99,7 @@ impl Session {
         for (node, name) in session.nodes.iter_mut().zip(nodes) {
             node.name.clone_from(name);
         }
-        context.refresh()?;
+        context.settle()?;
         Ok(session)
     }
 

@@ -32,6 +32,11 @@ const ASKED: Words = both(
      until grep --quiet 'Continue' /tmp/asked; do sleep 0.1; done",
 );
 
+/// Pacemaker lists no primary for a moment after a parameter change.
+const CHANGE_AND_SWITCH_OVER: Words = both(
+    "crm_resource --resource db --set-parameter max_lag --parameter-value 77s && baton switchover {replica} --yes",
+);
+
 const OF_AN_OLD_VERSION: Words = both("printf 10.5.9-MariaDB | tee /var/lib/mysql/*_upgrade_info");
 const IS_UPGRADED: &str = "cat /var/lib/mysql/*_upgrade_info | grep --invert-match 10.5.9";
 const AS_JSON: &str = r#"python3 -c "import json, os
@@ -52,8 +57,9 @@ pub(super) const ACTS: &[Act] = &[
                 &[both("{primary} is primary since"), both("A failover now loses nothing")],
             )),
             Baton(Primary, "switchover {replica} --dry-run"),
-            Baton(Primary, "switchover {replica} --yes"),
+            Shell(Primary, CHANGE_AND_SWITCH_OVER),
             Expect(PrimaryOn(Replica)),
+            Cluster("crm_resource --resource db --delete-parameter max_lag"),
             Expect(Prints(
                 Primary,
                 "baton switchover {replica} --yes",
