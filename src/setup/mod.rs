@@ -23,4 +23,5 @@ pub(crate) use build::{add, setup};
 pub(crate) use distribute::{apply_config, renew_certificates};
 pub(crate) use options::{AddOptions, SetupOptions};
 pub(crate) use remove::{remove_all, remove_node};
+pub(crate) use spec::CA_FILE;
 pub(crate) use task::serve_task;

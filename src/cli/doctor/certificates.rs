@@ -3,11 +3,10 @@
 use super::finding::Finding;
 use crate::cluster::configuration::Resource;
 use crate::mysql::admin::inspect::Examination;
+use crate::setup::CA_FILE;
 
 const DAY: i64 = 24 * 60 * 60;
 const WARNING_DAYS: i64 = 60;
-/// The authority that `baton setup` creates.
-const CLUSTER_CA: &str = "/etc/mysql/baton/ca.pem";
 
 pub(super) fn check(resource: &Resource, server: &Examination) -> Option<Finding> {
     let expiry = server.certificate.as_ref()?;
@@ -24,7 +23,7 @@ pub(super) fn check(resource: &Resource, server: &Examination) -> Option<Finding
         expiry.date
     );
     let ca = resource.parameters.get("replication_ssl_ca");
-    let finding = if ca.is_some_and(|ca| ca == CLUSTER_CA) {
+    let finding = if ca.is_some_and(|ca| ca == CA_FILE) {
         Finding::degraded(text).next("baton renew-certificates")
     } else {
         let text = format!("{text}. Replace the files named by ssl_cert and ssl_key, then:");
@@ -54,13 +53,13 @@ mod tests {
 
     #[test]
     fn a_certificate_is_reported_from_sixty_days_before_it_expires() {
-        assert_eq!(finding(CLUSTER_CA, 60 * DAY + 1), None);
+        assert_eq!(finding(CA_FILE, 60 * DAY + 1), None);
         for (seconds, words) in [
             (60 * DAY - 1, "within 60 days"),
             (5, "within a day"),
             (-5, "has expired"),
         ] {
-            let (problem, next) = finding(CLUSTER_CA, seconds).unwrap();
+            let (problem, next) = finding(CA_FILE, seconds).unwrap();
             assert!(problem.contains(words), "{problem}");
             assert_eq!(next, "baton renew-certificates");
         }

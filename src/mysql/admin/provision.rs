@@ -1,7 +1,6 @@
 //! What `baton setup` finds out about a server, and prepares in it.
 
 mod accounts;
-mod configured;
 mod discovery;
 mod survey;
 
@@ -15,6 +14,7 @@ use super::options;
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::store;
+pub(crate) use crate::mysql::config::configured::Configured;
 use crate::mysql::config::{self, Config};
 use crate::mysql::dialect;
 pub(crate) use crate::mysql::dialect::{CERTIFICATE, Family, Product};
@@ -27,7 +27,6 @@ use crate::sys::files::free_space;
 pub(crate) use accounts::{
     AdminLogin, copy_local_accounts, create_admin, create_replication_accounts, drop_admin, has_admin,
 };
-pub(crate) use configured::Configured;
 pub(crate) use discovery::{discover, running_server};
 pub(crate) use survey::ServerSettings;
 

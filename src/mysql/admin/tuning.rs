@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
+use crate::mysql::config::configured::STANDARD_FILES;
 use crate::mysql::config::{self, Config};
 use crate::mysql::dialect::Product;
 pub(crate) use crate::mysql::dialect::tuning::FILE;
@@ -17,8 +18,6 @@ use crate::sys::files;
 
 const ASK: Duration = Duration::from_secs(5);
 const HEADER: &str = "# Written by baton. Settings in the server's other option files override these.\n[mysqld]\n";
-/// The option files that include the directory of [`FILE`].
-const STANDARD: [&str; 2] = ["/etc/mysql/my.cnf", "/etc/mysql/mariadb.cnf"];
 
 /// What this node's option files lack.
 pub(crate) struct Tuning {
@@ -57,7 +56,7 @@ impl Tuning {
 
     /// Whether the server would read [`FILE`].
     pub(crate) fn can_write(&self) -> bool {
-        let is_standard = |file: &Path| STANDARD.iter().any(|standard| file == Path::new(standard));
+        let is_standard = |file: &Path| STANDARD_FILES.iter().any(|standard| file == Path::new(standard));
         self.config.config.as_deref().is_none_or(is_standard) && Path::new(FILE).parent().is_some_and(Path::is_dir)
     }
 

@@ -2,6 +2,7 @@
 //!
 //! Parameters that users of `ocf:heartbeat:mysql` know keep their name and meaning.
 
+pub(super) mod configured;
 pub(super) mod credentials;
 
 use std::collections::BTreeMap;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::files::{self, helper_data, new_data};
 use super::keys::KEYRING_CONFIGS;
-use super::options::Options;
 use super::{LONGEST, Progress};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
+use crate::mysql::config::configured::Configured;
 use crate::mysql::config::credentials::Login;
 use crate::mysql::connection::{Address, Connection};
 use crate::mysql::dialect::mysql::clone;
@@ -93,7 +93,7 @@ fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progre
     server(&["--initialize-insecure".to_owned()]).output(Deadline::after(START))?;
     let socket = helper.join("socket");
     let mut options = clone::helper_options(&socket);
-    options.extend(keyring_options(&config.datadir, &Options::read(config)?));
+    options.extend(keyring_options(&config.datadir, &daemon::options(config)?));
     copy_keyring_configuration(config, helper)?;
     let running = server(&options).tied().start()?;
     let target = new_data(&config.datadir);
@@ -120,9 +120,9 @@ fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progre
 }
 
 /// The temporary server encrypts the keys of encrypted tablespaces again, with a master key that it stores in this node's keyring.
-fn keyring_options(datadir: &Path, options: &Options) -> Vec<String> {
+fn keyring_options(datadir: &Path, options: &Configured) -> Vec<String> {
     let mut arguments = Vec::new();
-    for (name, value) in &options.0 {
+    for (name, value) in options.iter() {
         if name == "early_plugin_load" || name == "plugin_dir" {
             arguments.push(format!("--{name}={value}"));
         } else if name.starts_with("keyring_") && KEYRING_PATHS.iter().any(|suffix| name.ends_with(suffix)) {

@@ -7,11 +7,12 @@ use std::path::{Component, Path, PathBuf};
 use serde_json::Value;
 
 use super::layout;
-use super::options::{Options, Setting};
 use crate::error::Result;
 use crate::mysql::config::Config;
+use crate::mysql::config::configured::Configured;
 use crate::mysql::config::credentials::{Credentials, Password};
 use crate::mysql::dialect::mysql::persisted;
+use crate::mysql::server::daemon;
 use crate::sys::files;
 
 /// Parts of the names of options that refer to such files.
@@ -25,7 +26,7 @@ const MAX_JSON_BYTES: u64 = 1 << 20;
 /// # Errors
 /// When the server cannot read its option files.
 pub(super) fn find(config: &Config) -> Result<Vec<PathBuf>> {
-    let options = Options::read(config)?;
+    let options = daemon::options(config)?;
     let mut paths = server_files(&config.datadir, &options);
     paths.extend(config.config.clone());
     // Symbolic links to log directories on other disks.
@@ -53,8 +54,8 @@ fn agent_files(credentials: &Credentials) -> Vec<PathBuf> {
     paths
 }
 
-fn server_files(datadir: &Path, options: &Options) -> Vec<PathBuf> {
-    let mut settings = options.0.clone();
+fn server_files(datadir: &Path, options: &Configured) -> Vec<PathBuf> {
+    let mut settings = Vec::from_iter(options.iter().map(|(name, value)| (name.to_owned(), value.to_owned())));
     add_persisted(&read_json(&datadir.join(persisted::FILE)), &mut settings);
     let mut paths = keyring_files(datadir);
     for directory in DEFAULT_PLUGIN_DIRS {
@@ -75,7 +76,7 @@ fn server_files(datadir: &Path, options: &Options) -> Vec<PathBuf> {
 }
 
 /// Collects the variables of `SET PERSIST`. Their nesting differs between MySQL versions.
-fn add_persisted(section: &Value, settings: &mut Vec<Setting>) {
+fn add_persisted(section: &Value, settings: &mut Vec<(String, String)>) {
     for (name, entry) in section.as_object().into_iter().flatten() {
         match entry["Value"].as_str() {
             Some(value) => settings.push((name.clone(), value.to_owned())),
@@ -153,7 +154,7 @@ mod tests {
             "vault/table keys",
         ];
         assert_eq!(
-            inside(datadir, &server_files(datadir, &Options::parse(&options))),
+            inside(datadir, &server_files(datadir, &Configured::parse(&options))),
             expected.map(PathBuf::from)
         );
     }

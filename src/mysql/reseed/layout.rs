@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use nix::fcntl::OFlag;
 
-use super::options::Options;
 use crate::error::{Error, Result};
+use crate::mysql::config::configured::Configured;
 use crate::mysql::connection::Connection;
 use crate::sys::files;
 use crate::sys::passwd::Account;
@@ -71,7 +71,7 @@ impl Location {
 }
 
 /// Each directory is listed once.
-pub(super) fn locations(datadir: &Path, options: &Options) -> Vec<Location> {
+pub(super) fn locations(datadir: &Path, options: &Configured) -> Vec<Location> {
     let mut locations: Vec<Location> = Vec::new();
     for (directory, pattern) in configured_files(datadir, options) {
         if is_same(&directory, datadir) {
@@ -91,8 +91,8 @@ pub(super) fn locations(datadir: &Path, options: &Options) -> Vec<Location> {
 }
 
 /// Pairs of a directory and a pattern.
-fn configured_files(datadir: &Path, options: &Options) -> Vec<(PathBuf, String)> {
-    let path = |option: &str| Some(datadir.join(options.get(option)?).components().collect::<PathBuf>());
+fn configured_files(datadir: &Path, options: &Configured) -> Vec<(PathBuf, String)> {
+    let path = |option: &str| Some(datadir.join(options.value(option)?).components().collect::<PathBuf>());
     let mut found = Vec::new();
     for (option, patterns) in DIRECTORIES {
         if let Some(directory) = path(option) {
@@ -100,7 +100,7 @@ fn configured_files(datadir: &Path, options: &Options) -> Vec<(PathBuf, String)>
         }
     }
     if let Some(directory) = path("innodb_data_home_dir") {
-        let names = data_files(options.get("innodb_data_file_path").unwrap_or(DEFAULT_DATA_FILES));
+        let names = data_files(options.value("innodb_data_file_path").unwrap_or(DEFAULT_DATA_FILES));
         found.extend(names.into_iter().map(|name| (directory.clone(), name.to_owned())));
     }
     for option in LOGS.into_iter().chain(FILES) {
@@ -154,15 +154,15 @@ impl Format {
         ])
     }
 
-    pub(super) fn configured(options: &Options) -> Format {
+    pub(super) fn configured(options: &Configured) -> Format {
         // Without a value, this option means 1.
-        let is_named = options.0.iter().any(|(name, _)| name == "lower_case_table_names");
+        let is_named = options.has("lower_case_table_names");
         Format::new(
             options
-                .get("lower_case_table_names")
+                .value("lower_case_table_names")
                 .unwrap_or(if is_named { "1" } else { "0" }),
-            options.get("innodb_page_size").unwrap_or("16384"),
-            options.get("innodb_data_file_path").unwrap_or(DEFAULT_DATA_FILES),
+            options.value("innodb_page_size").unwrap_or("16384"),
+            options.value("innodb_data_file_path").unwrap_or(DEFAULT_DATA_FILES),
         )
     }
 
@@ -209,7 +209,7 @@ mod tests {
         let (datadir, root) = (scratch.path().join("data"), scratch.path().display());
         std::fs::create_dir(&datadir).unwrap();
         std::os::unix::fs::symlink(&datadir, scratch.path().join("link")).unwrap();
-        let options = Options::parse(&format!(
+        let options = Configured::parse(&format!(
             "mysqld:\n--log-bin=/unused/bin --log_bin={root}/logs/shop-bin.log --relay-log={root}/link/relay \
              --loose-innodb-log-group-home-dir={root}/logs/ --innodb_undo_directory=./undo --aria-log-dir-path=./ \n"
         ));
@@ -227,7 +227,7 @@ mod tests {
     #[test]
     fn a_copy_needs_the_format_of_its_donor() {
         let donor = Format::new("1", "8192", "ibdata1:12M:autoextend");
-        let conflict = |options: &str| Format::configured(&Options::parse(options)).conflict(&donor, "n1");
+        let conflict = |options: &str| Format::configured(&Configured::parse(options)).conflict(&donor, "n1");
         assert_eq!(conflict(" --lower-case-table-names --innodb_page_size=8k"), None);
         for (options, expected) in [
             (" --innodb_page_size=8192", "lower_case_table_names is 1 on n1 but 0"),

@@ -13,7 +13,6 @@ pub(crate) mod files;
 pub(crate) mod give;
 mod keys;
 mod layout;
-mod options;
 mod take;
 
 use std::path::PathBuf;
@@ -26,7 +25,6 @@ use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
 use self::layout::{Format, Location};
-use self::options::Options;
 use super::agent::host::{Host, fact};
 use super::config::{self, Config, PARAMS};
 use super::dialect::{self, Family, Product};
@@ -157,7 +155,7 @@ pub(crate) fn obstacle(resource: &Resource, own_name: &str) -> Result<Option<Str
 pub(crate) fn obstacle_at(resource: &Resource, own_name: &str, from: &str) -> Result<Option<String>> {
     let (_, config) = config::of(resource, own_name, LONGEST)?;
     let mut donor = connect::remote_connection(&config, from, SILENCE)?;
-    let format = Format::configured(&Options::read(&config)?);
+    let format = Format::configured(&daemon::options(&config)?);
     if let Some(conflict) = format.conflict(&Format::of_server(&mut donor)?, from) {
         return Ok(Some(conflict));
     }
@@ -256,7 +254,7 @@ fn install(context: &Context, config: &Config, product: Product, old: OldData, o
     if old == OldData::Discard {
         run_outside(files::DISCARD_LOGS)?;
     }
-    for location in layout::locations(&config.datadir, &Options::read(config)?) {
+    for location in layout::locations(&config.datadir, &daemon::options(config)?) {
         files::place(config, &location)?;
     }
     if product.family == Family::MySql {
@@ -322,7 +320,7 @@ fn make_room(config: &Config, from: &str, old: OldData, needed: u64) -> Result<(
 }
 
 fn locations_outside(config: &Config) -> Result<Vec<Location>> {
-    let mut locations = layout::locations(&config.datadir, &Options::read(config)?);
+    let mut locations = layout::locations(&config.datadir, &daemon::options(config)?);
     locations.retain(|location| location.is_outside(&config.datadir));
     Ok(locations)
 }

@@ -20,6 +20,7 @@ use nix::unistd::{Gid, Uid, setgid, setgroups, setsid, setuid};
 use super::plugins;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
+use crate::mysql::config::configured::Configured;
 use crate::mysql::dialect::Product;
 use crate::mysql::state::Liveness;
 use crate::ocf::log;
@@ -273,6 +274,12 @@ pub(crate) fn configured_options(config: &Config, deadline: Deadline) -> Result<
         .under(&account(config)?)
         .output(deadline)?;
     Ok(format!("{printed} {}", config.additional.join(" ")))
+}
+
+/// The options with which the server would start, whether or not it runs.
+pub(crate) fn options(config: &Config) -> Result<Configured> {
+    let printed = configured_options(config, Deadline::after(Duration::from_secs(60)))?;
+    Ok(Configured::parse(&printed))
 }
 
 /// The last errors of the server's log, for an exit reason.

@@ -3,10 +3,10 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::configured::Configured;
 use super::{ASK, Parameters, Product, config_of};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
+use crate::mysql::config::configured::{Configured, STANDARD_FILES};
 use crate::mysql::server::daemon;
 use crate::mysql::state::Liveness;
 use crate::sys::deadline::Deadline;
@@ -15,8 +15,6 @@ use crate::sys::process::{self, Process};
 
 /// Recent packages create this one for a new installation.
 const NEW_MARIADB_DATADIR: &str = "/var/lib/mariadb";
-/// The option files that include the directory of baton's settings.
-const STANDARD_FILES: [&str; 2] = ["/etc/mysql/my.cnf", "/etc/mysql/mariadb.cnf"];
 const MARKER: &str = "baton_probe";
 
 /// The server process of this host. Servers in containers do not count.
@@ -106,7 +104,7 @@ fn check_standard(server: &Process, options: &Configured, binary: &Path, default
 
 fn parameters(datadir: &Path, options: &Configured, defaults: &Config) -> Parameters {
     let mut parameters = Parameters::new();
-    let path = |option: &str| Some(datadir.join(options.get(option).filter(|value| !value.is_empty())?));
+    let path = |option: &str| Some(datadir.join(options.value(option)?));
     for (name, found, default) in [
         ("datadir", Some(datadir.to_owned()), &defaults.datadir),
         ("socket", path("socket"), &defaults.socket),

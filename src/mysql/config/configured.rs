@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The option files that include the directories of baton's settings.
+pub(crate) const STANDARD_FILES: [&str; 2] = ["/etc/mysql/my.cnf", "/etc/mysql/mariadb.cnf"];
+
 /// Names and values, in the order in which they are read. The values may be passwords.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Configured(Vec<(String, String)>);
@@ -24,6 +27,11 @@ impl Configured {
         self.iter().rfind(|(known, _)| *known == name).map(|(_, value)| value)
     }
 
+    /// Like [`Configured::get`], but none for an option without a value.
+    pub(crate) fn value(&self, name: &str) -> Option<&str> {
+        self.get(name).filter(|value| !value.is_empty())
+    }
+
     pub(crate) fn has(&self, name: &str) -> bool {
         self.get(name).is_some()
     }
@@ -33,7 +41,7 @@ impl Configured {
     }
 
     /// The options after the last one with this name; none if there is no such option.
-    pub(super) fn after(&self, name: &str) -> Option<Configured> {
+    pub(crate) fn after(&self, name: &str) -> Option<Configured> {
         let position = self.0.iter().rposition(|(known, _)| known == name)?;
         Some(Configured(self.0[position + 1..].to_vec()))
     }
@@ -78,6 +86,7 @@ mod tests {
         let options = Configured::parse(printed);
         assert_eq!(options.get("server_id"), Some("7"));
         assert_eq!(options.get("datadir"), Some("/srv/my data"));
+        assert_eq!(options.value("skip_name_resolve"), None);
         assert!(options.has("skip_name_resolve") && !options.has("port"));
     }
 
