@@ -171,7 +171,8 @@ Absolute path, on every node, of a PEM file with the private key of replication_
 </parameter>
 <parameter name="replication_ssl_verify" required="0" reloadable="1">
 <longdesc lang="en">
-Whether replicas that connect over TLS verify the primary's certificate chain and host name.
+Whether replicas that connect over TLS verify the primary's certificate chain and host name. If false, they still
+verify the chain when replication_ssl_ca is set.
 </longdesc>
 <shortdesc lang="en">Verify the primary's certificate</shortdesc>
 <content type="boolean" default="true"/>

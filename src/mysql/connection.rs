@@ -196,7 +196,7 @@ impl Connection {
                 .map(|(certificate, key)| ClientIdentity::new(certificate, key));
             let ssl = SslOpts::default()
                 .with_client_identity(identity)
-                .with_root_cert_path(tls.ca.clone())
+                .with_root_cert_path(tls.ca.clone().filter(|_| tls.verify))
                 .with_danger_accept_invalid_certs(!tls.verify)
                 .with_danger_skip_domain_validation(!tls.verify);
             options = options.ssl_opts(ssl);

@@ -40,6 +40,18 @@ pub(crate) fn apply_config(context: &mut ClusterContext, paths: &[PathBuf], yes:
     });
     let title = format!("Copy the configuration from {local} to the other nodes, and validate it on each");
     let mut steps = Vec::from_iter(Step::on_each(title, Phase::Preparation, changes));
+    // A restarted replica reads the new CA file, which may not fit the certificate that the primary has loaded.
+    let ca = resource.parameters.get("replication_ssl_ca");
+    if ca.is_some_and(|ca| paths.iter().any(|path| path == Path::new(ca))) {
+        let reload = |node: &String| {
+            (
+                node.clone(),
+                vec![Change::ReloadCertificate(resource.parameters.clone())],
+            )
+        };
+        let title = "Reload the servers' TLS certificates";
+        steps.extend(Step::on_each(title, Phase::Completion, nodes.iter().map(reload)));
+    }
     let title =
         "Restart the servers one at a time. A switchover precedes the last restart: writes pause for about a second";
     let resource = resource.id.clone();

@@ -1,12 +1,32 @@
-//! Server certificates that expire soon. Replicas and clients that verify them can then no longer connect.
+//! Server certificates that replicas do not verify, or that expire soon.
 
 use super::finding::Finding;
 use crate::cluster::configuration::Resource;
 use crate::mysql::admin::inspect::Examination;
+use crate::ocf::env::is_true;
 use crate::setup::CA_FILE;
 
 const DAY: i64 = 24 * 60 * 60;
 const WARNING_DAYS: i64 = 60;
+
+/// Replicas verify the chain whenever they have a CA file. `replication_ssl_verify` adds the host name.
+pub(super) fn unverified(resource: &Resource) -> Option<Finding> {
+    let get = |name: &str| resource.parameters.get(name).filter(|value| !value.is_empty());
+    if !is_true(get("replication_ssl")?) || verifies_host_name(resource) || get("replication_ssl_ca").is_some() {
+        return None;
+    }
+    let text = "replication is encrypted, but replicas do not verify the primary's TLS certificate (see docs/security.md). \
+                Copy the CA certificate that signed the servers' certificates to /etc/mysql/ca.pem on every node, then:";
+    Some(Finding::degraded(text).next(format!(
+        "crm_resource --resource {} --set-parameter replication_ssl_ca --parameter-value /etc/mysql/ca.pem && baton restart",
+        resource.id
+    )))
+}
+
+fn verifies_host_name(resource: &Resource) -> bool {
+    let value = resource.parameters.get("replication_ssl_verify");
+    value.is_none_or(|value| value.is_empty() || is_true(value))
+}
 
 pub(super) fn check(resource: &Resource, server: &Examination) -> Option<Finding> {
     let expiry = server.certificate.as_ref()?;
@@ -25,6 +45,10 @@ pub(super) fn check(resource: &Resource, server: &Examination) -> Option<Finding
     let ca = resource.parameters.get("replication_ssl_ca");
     let finding = if ca.is_some_and(|ca| ca == CA_FILE) {
         Finding::degraded(text).next("baton renew-certificates")
+    } else if let Some(ca) = ca.filter(|_| !verifies_host_name(resource)) {
+        let text =
+            format!("{text}. If all nodes share it, replace the files named by ssl_cert and ssl_key here, then:");
+        Finding::degraded(text).next(format!("baton apply-config CERTIFICATE KEY {ca}"))
     } else {
         let text = format!("{text}. Replace the files named by ssl_cert and ssl_key, then:");
         Finding::degraded(text).next(format!("baton restart {}", server.node))
@@ -49,6 +73,24 @@ mod tests {
             ..Examination::default()
         };
         check(&resource, &server).map(|finding| (finding.trouble.problem, finding.trouble.next.unwrap()))
+    }
+
+    #[test]
+    fn encryption_without_any_verification_is_reported() {
+        for (ssl, verify, ca, is_reported) in [
+            ("true", "false", "", true),
+            ("true", "false", "/etc/ssl/company.pem", false),
+            ("true", "", "", false),
+            ("false", "false", "", false),
+        ] {
+            let mut resource = Resource::default();
+            for (suffix, value) in [("", ssl), ("_verify", verify), ("_ca", ca)] {
+                resource
+                    .parameters
+                    .insert(format!("replication_ssl{suffix}"), value.to_owned());
+            }
+            assert_eq!(unverified(&resource).is_some(), is_reported, "{ssl} {verify} {ca}");
+        }
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! What `baton setup` finds out about a server, and prepares in it.
 
 mod accounts;
+mod certificate;
 mod discovery;
 mod survey;
 
@@ -27,6 +28,7 @@ use crate::sys::files::free_space;
 pub(crate) use accounts::{
     AdminLogin, copy_local_accounts, create_admin, create_replication_accounts, drop_admin, has_admin,
 };
+pub(crate) use certificate::OwnCertificate;
 pub(crate) use discovery::{discover, running_server};
 pub(crate) use survey::ServerSettings;
 
@@ -50,6 +52,7 @@ pub(crate) struct Installed {
     pub(crate) late_options: Option<Configured>,
     /// Why it would not start with these options.
     pub(crate) rejection: Option<String>,
+    pub(crate) own_certificate: Option<OwnCertificate>,
     /// The applications' schemas.
     pub(crate) schemas: Vec<String>,
     pub(crate) bytes: u64,
@@ -125,6 +128,7 @@ fn look(parameters: &Parameters, config: &Config) -> Result<Option<Installed>> {
         options: discovery::options(config, process.as_ref())?,
         late_options: Some(Configured::default()),
         rejection: None,
+        own_certificate: None,
         schemas: schemas(&config.datadir)?,
         bytes: give::size(&config.datadir),
         running: process.is_some(),
@@ -139,6 +143,7 @@ fn look(parameters: &Parameters, config: &Config) -> Result<Option<Installed>> {
     {
         server.refusal = Some(error.to_string());
     }
+    server.own_certificate = certificate::own(&server);
     Ok(Some(server))
 }
 
@@ -232,6 +237,30 @@ fn is_table(file: &std::io::Result<std::fs::DirEntry>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Installed {
+        /// A running server without options or data.
+        pub(crate) fn example(product: Product, datadir: &str) -> Installed {
+            Installed {
+                product,
+                parameters: [].into(),
+                port: 3306,
+                options: Configured::default(),
+                late_options: Some(Configured::default()),
+                rejection: None,
+                own_certificate: None,
+                datadir: datadir.to_owned(),
+                schemas: Vec::new(),
+                bytes: 0,
+                running: true,
+                refusal: None,
+                source: None,
+                is_replica: false,
+                is_whole: true,
+                settings: None,
+            }
+        }
+    }
 
     #[test]
     fn what_every_server_has_is_no_data() {

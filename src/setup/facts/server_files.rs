@@ -153,6 +153,11 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
             }
         }
     }
+    // MySQL finds these in its data directory without any option.
+    if let (Some(_), Some(settings)) = (&server.own_certificate, &server.settings) {
+        let in_use = ["ssl_ca", "ssl_cert", "ssl_key"].map(|name| datadir.join(settings.variable(name)));
+        paths.extend(in_use.into_iter().filter(|path| path.is_file()));
+    }
     for directory in [datadir, Path::new("/usr/sbin"), Path::new(plugin_dir)] {
         paths.extend(
             COMPONENT_FILES

@@ -6,7 +6,7 @@ use super::layout::Layout;
 use super::settings::Tls;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::{Object, Operation, Pairs, pairs};
-use crate::mysql::admin::provision::Parameters;
+use crate::mysql::admin::provision::{OwnCertificate, Parameters};
 use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, VIP_RESOURCE, ban_id,
@@ -31,6 +31,10 @@ impl Layout<'_> {
             Tls::OwnCertificate => &[("replication_ssl", "true"), ("replication_ssl_verify", "false")],
             Tls::Disabled => &[],
         }));
+        // Replicas verify the chain whenever they have a CA file.
+        if let (Tls::OwnCertificate, Some(OwnCertificate::Verifiable(ca))) = (self.tls, &self.server.own_certificate) {
+            parameters.extend(pairs(&[("replication_ssl_ca", ca)]));
+        }
         if self
             .primary
             .settings()

@@ -12,8 +12,6 @@ use crate::setup::timing::Timing;
 pub(super) const DEFAULTS_FILE: &str = "/etc/mysql/conf.d/00-baton-binlog.cnf";
 /// The primary's `SET PERSIST` values, for the nodes that get a copy.
 pub(super) const PERSISTED_FILE: &str = "/etc/mysql/mysql.conf.d/zy-baton-persisted.cnf";
-/// The self-signed certificate of earlier releases.
-const OLD_CERTIFICATE: &str = "/etc/mysql/baton.pem";
 const BINLOG_EXPIRY: u32 = 7 * 24 * 3600;
 
 pub(super) type Settings = Vec<(String, String)>;
@@ -29,11 +27,6 @@ pub(crate) enum Tls {
 impl Tls {
     pub(super) fn of(server: &Installed) -> Tls {
         let options = &server.options;
-        let is_batons = |file: &str| [CERTIFICATE, OLD_CERTIFICATE].contains(&file);
-        let is_persisted = server
-            .settings
-            .as_ref()
-            .is_some_and(|settings| settings.persisted.contains_key("ssl_cert"));
         let is_reported_off = server
             .settings
             .as_ref()
@@ -44,7 +37,7 @@ impl Tls {
             || is_reported_off && server.product.has_tls_by_default()
         {
             Tls::Disabled
-        } else if is_persisted || options.get("ssl_cert").is_some_and(|file| !is_batons(file)) {
+        } else if server.own_certificate.is_some() {
             Tls::OwnCertificate
         } else {
             Tls::ClusterCa

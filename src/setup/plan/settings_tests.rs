@@ -1,9 +1,10 @@
 use super::layout::Layout;
-use super::settings::{self, Tls};
+use super::settings;
 use super::steps_tests::{dry_run, plan};
 use super::tests::{assert_refused, edit, nodes, set, settings, spec};
 use super::warnings::warnings;
-use crate::mysql::admin::provision::{Configured, Product};
+use crate::mysql::admin::provision::{Configured, OwnCertificate, Product};
+use crate::setup::spec::CA_FILE;
 
 #[test]
 fn an_existing_binary_log_keeps_its_name_and_a_new_one_expires() {
@@ -69,15 +70,24 @@ fn the_plan_lists_only_settings_that_change() {
 
 #[test]
 fn an_administrators_certificate_is_not_replaced() {
-    for (options, expected) in [
-        ("", Tls::ClusterCa),
-        ("--ssl-cert=/etc/mysql/baton.pem", Tls::ClusterCa),
-        ("--ssl-cert=/etc/ssl/db.pem", Tls::OwnCertificate),
-        ("--skip-ssl", Tls::Disabled),
+    let signed = Some(OwnCertificate::Verifiable("/etc/ssl/ca.pem".to_owned()));
+    let unknown = Some(OwnCertificate::Unverifiable("it has expired".to_owned()));
+    for (options, own, ca, note) in [
+        ("", None, Some(CA_FILE), "a CA of this cluster"),
+        ("", signed.clone(), Some("/etc/ssl/ca.pem"), "against /etc/ssl/ca.pem"),
+        ("", unknown, None, "NOT verified: it has expired. To verify it, set"),
+        ("--skip-ssl", signed, None, "NOT encrypted"),
     ] {
-        let mut nodes = nodes(1);
+        let (spec, mut nodes) = (spec(2), nodes(2));
         edit(&mut nodes[0]).options = Configured::parse(options);
-        assert_eq!(Tls::of(edit(&mut nodes[0])), expected, "{options}");
+        edit(&mut nodes[0]).own_certificate = own.clone();
+        let layout = Layout::new(&spec, &nodes, false).unwrap();
+        assert_eq!(layout.parameters().get("replication_ssl_ca").map(String::as_str), ca);
+        assert_eq!(
+            layout.settings.iter().any(|(name, _)| name == "ssl_cert"),
+            own.is_none()
+        );
+        assert!(warnings(&layout).concat().contains(note), "{note}");
     }
 }
 

@@ -7,7 +7,7 @@ use super::layout::Layout;
 use super::steps::names;
 use super::warnings::warnings;
 use crate::health::problems::Problem;
-use crate::mysql::admin::provision::{Configured, Installed, Room, ServerSettings};
+use crate::mysql::admin::provision::{Installed, Product, Room, ServerSettings};
 use crate::platform::firewall::{self, Clients};
 use crate::platform::network_config::Place;
 use crate::platform::packages::Packages;
@@ -59,21 +59,9 @@ pub(super) fn running(primary: &str, ids: &[usize]) -> ClusterSpec {
 
 fn server(schemas: &[&str]) -> Installed {
     Installed {
-        product: serde_json::from_str(r#"{"family":"MariaDb","version":[11,8,6]}"#).unwrap(),
-        parameters: [].into(),
-        port: 3306,
-        options: Configured::default(),
-        late_options: Some(Configured::default()),
-        rejection: None,
-        datadir: "/var/lib/mysql".to_owned(),
         schemas: schemas.iter().map(|name| (*name).to_owned()).collect(),
         bytes: 1000 * MB,
-        running: true,
-        refusal: None,
-        source: None,
-        is_replica: false,
-        is_whole: true,
-        settings: None,
+        ..Installed::example(Product::identify("11.8.6-MariaDB").unwrap(), "/var/lib/mysql")
     }
 }
 

@@ -6,7 +6,7 @@ use super::layout::Layout;
 use super::servers::{MB, some_of};
 use super::settings::{self, Tls};
 use super::{access, source};
-use crate::mysql::admin::provision::ServerSettings;
+use crate::mysql::admin::provision::{OwnCertificate, ServerSettings};
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ACCOUNT_SCRIPT, Mode};
@@ -73,23 +73,30 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
 }
 
 fn new_cluster(layout: &Layout<'_>) -> Vec<String> {
-    let tls = match layout.tls {
-        Tls::ClusterCa => {
-            "Replication uses TLS, verified against a CA of this cluster. Clients see its certificates too."
-        }
-        Tls::OwnCertificate => {
-            "The server keeps your TLS certificate, and all nodes get a copy of it. Replication is encrypted, but NOT verified: \
-             see docs/security.md."
-        }
-        Tls::Disabled => "Replication is NOT encrypted, because the server has TLS disabled.",
-    };
-    let mut lines = vec![tls.to_owned()];
+    let mut lines = vec![tls(layout)];
     if let Some(settings) = layout.primary.settings() {
         lines.extend(repointing(layout));
         lines.extend(tables(settings));
         lines.extend(server(layout, settings));
     }
     lines
+}
+
+fn tls(layout: &Layout<'_>) -> String {
+    let kept = "The server keeps your TLS certificate, and all nodes get a copy of it.";
+    match (layout.tls, &layout.server.own_certificate) {
+        (Tls::Disabled, _) => "Replication is NOT encrypted, because the server has TLS disabled.".to_owned(),
+        (_, None) => {
+            "Replication uses TLS, verified against a CA of this cluster. Clients see its certificates too.".to_owned()
+        }
+        (_, Some(OwnCertificate::Verifiable(ca))) => format!(
+            "{kept} Replicas verify it against {ca}, without the host name, and cannot connect once it has expired."
+        ),
+        (_, Some(OwnCertificate::Unverifiable(reason))) => format!(
+            "{kept} Replication is encrypted, but NOT verified: {reason}. To verify it, set ssl_ca to a file with the \
+             private CA that signed it and rerun this command, or see docs/security.md."
+        ),
+    }
 }
 
 /// The buffer pool is most of a server's memory.
