@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::survey::column;
 use super::{ASK, Parameters, config_of};
 use crate::error::{During, Error, Result};
 use crate::mysql::config::Config;
@@ -19,6 +20,7 @@ const ROOT: &str = "root";
 const MAINTENANCE_FILE: &str = "/etc/mysql/debian.cnf";
 const MAY_CREATE_ADMINISTRATORS: &str = "SELECT 1 FROM mysql.user WHERE CONCAT(User, '@', Host) = CURRENT_USER() \
     AND Grant_priv = 'Y' AND Create_user_priv = 'Y' AND Super_priv = 'Y'";
+const ANONYMOUS_HOSTS: &str = "SELECT Host FROM mysql.user WHERE User = '' AND Host NOT IN ('', '%')";
 /// Users that cannot log in over the network, although they use a password.
 const LOCAL_ACCOUNTS: &str = "SELECT User AS name, MAX(Host) AS host FROM mysql.user \
     WHERE User NOT IN ('', 'root', 'mysql', 'debian-sys-maint', 'baton_admin') \
@@ -136,8 +138,14 @@ pub(crate) fn create_replication_accounts(parameters: &Parameters) -> Result<()>
     let config = config_of(parameters)?;
     let mut connection = connect::local_connection(&config, ASK)?;
     let product = dialect::product(&mut connection)?;
-    let account = ensure_user(&mut connection, &config, &config.replication.credentials.login()?, "%")?;
-    connection.run(format!("GRANT {} ON *.* TO {account}", product.replica_privileges()))?;
+    let login = config.replication.credentials.login()?;
+    // The server prefers an anonymous account with a more specific host, unless the user has an account for that host too.
+    let mut hosts = column(&mut connection, ANONYMOUS_HOSTS, "Host")?;
+    hosts.push("%".to_owned());
+    for host in hosts {
+        let account = ensure_user(&mut connection, &config, &login, &host)?;
+        connection.run(format!("GRANT {} ON *.* TO {account}", product.replica_privileges()))?;
+    }
     let mut statements = product.backup_account(&config.user).into_iter();
     statements.try_for_each(|statement| connection.run(statement))
 }

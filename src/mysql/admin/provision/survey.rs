@@ -129,7 +129,7 @@ pub(super) fn risky_tables(config: &Config) -> Result<RiskyTables> {
     Ok(risky)
 }
 
-fn column(connection: &mut Connection, query: &str, name: &str) -> Result<Vec<String>> {
+pub(super) fn column(connection: &mut Connection, query: &str, name: &str) -> Result<Vec<String>> {
     let rows = connection.rows(query)?;
     Ok(Vec::from_iter(
         rows.iter().filter_map(|row| row.get(&[name]).map(str::to_owned)),
