@@ -3,6 +3,7 @@
 pub(crate) mod placeholder;
 pub(crate) mod unit_file;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,12 +12,16 @@ use serde::{Deserialize, Serialize};
 use crate::error::Result;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
+use crate::sys::files;
+use unit_file::Setting;
 
 /// The last one hands the primary role over before Pacemaker stops.
 pub(crate) const CLUSTER: [&str; 3] = ["corosync.service", "pacemaker.service", "baton-handover.service"];
 pub(crate) const KEEPALIVED: &str = "keepalived.service";
 /// The names under which distributions ship their database unit.
 const DATABASE_UNITS: [&str; 3] = ["mariadb.service", "mysql.service", "mysqld.service"];
+/// The settings that run a command when a service starts or stops, by prefix.
+const COMMANDS: [&str; 3] = ["ExecCondition", "ExecStart", "ExecStop"];
 /// Exists only if systemd has booted the machine.
 pub(crate) const RUNTIME_UNITS: &str = "/run/systemd/system";
 const PROPERTIES: &str = "--property=Id,LoadState,ActiveState,SubState,Type,RemainAfterExit,FragmentPath,DropInPaths,\
@@ -111,6 +116,21 @@ impl Properties {
         items.extend((!item.is_empty()).then_some(item));
         items
     }
+
+    /// The settings of the unit's file and of its drop-ins except baton's, in order, each with its path.
+    pub(crate) fn settings(&self) -> Result<Vec<(String, Setting)>> {
+        let mut paths = self.list("DropInPaths");
+        paths.retain(|path| !placeholder::is_own_file(path));
+        paths.insert(0, self.get("FragmentPath").to_owned());
+        let mut settings = Vec::new();
+        for path in paths {
+            let text = files::read(Path::new(&path))?.unwrap_or_default();
+            for setting in unit_file::parse(&String::from_utf8_lossy(&text)) {
+                settings.push((path.clone(), setting));
+            }
+        }
+        Ok(settings)
+    }
 }
 
 pub(crate) fn is_running() -> bool {
@@ -126,6 +146,22 @@ pub(crate) fn database_unit(deadline: Deadline) -> Result<Option<Properties>> {
         }
     }
     Ok(None)
+}
+
+/// The commands that an administrator has given the database unit, such as `ExecStart`, each with the file that sets it.
+pub(crate) fn custom_commands() -> Result<BTreeMap<String, String>> {
+    let mut commands = BTreeMap::new();
+    if is_running()
+        && let Some(unit) = database_unit(Deadline::after(LIMIT))?
+    {
+        for (path, Setting { key, value, .. }) in unit.settings()? {
+            let is_local = path.starts_with("/etc/") || Path::new(&path).starts_with(RUNTIME_UNITS);
+            if is_local && COMMANDS.iter().any(|prefix| key.starts_with(prefix)) && !value.is_empty() {
+                commands.insert(key, path);
+            }
+        }
+    }
+    Ok(commands)
 }
 
 /// The active units that systemd stops together with `unit`, and does not start again with it. None for a placeholder,

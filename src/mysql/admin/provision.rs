@@ -50,6 +50,8 @@ pub(crate) struct Installed {
     pub(crate) options: Configured,
     /// Those that come after baton's file, and so override it; none if the server would not read that file.
     pub(crate) late_options: Option<Configured>,
+    /// The names of the options that it has only from its command line.
+    pub(crate) command_line_only: Vec<String>,
     /// Why it would not start with these options.
     pub(crate) rejection: Option<String>,
     pub(crate) own_certificate: Option<OwnCertificate>,
@@ -101,6 +103,7 @@ pub(crate) fn look_at_standalone(login: Option<&AdminLogin>) -> Result<Option<In
         return Ok(None);
     };
     server.late_options = discovery::late_options(&config, server.product)?;
+    server.command_line_only = discovery::command_line_only(&config)?;
     if let Some(Err(error)) = refusal {
         (server.refusal, server.settings) = (Some(error.to_string()), None);
     }
@@ -127,6 +130,7 @@ fn look(parameters: &Parameters, config: &Config) -> Result<Option<Installed>> {
         port: config.replication.port,
         options: discovery::options(config, process.as_ref())?,
         late_options: Some(Configured::default()),
+        command_line_only: Vec::new(),
         rejection: None,
         own_certificate: None,
         schemas: schemas(&config.datadir)?,
@@ -247,6 +251,7 @@ mod tests {
                 port: 3306,
                 options: Configured::default(),
                 late_options: Some(Configured::default()),
+                command_line_only: Vec::new(),
                 rejection: None,
                 own_certificate: None,
                 datadir: datadir.to_owned(),

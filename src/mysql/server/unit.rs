@@ -55,17 +55,10 @@ pub(in crate::mysql) fn start_placeholder(config: &Config, deadline: Deadline) -
 }
 
 fn inherited_settings(config: &Config, deadline: Deadline) -> Result<Vec<Setting>> {
-    let mut settings = Vec::new();
-    if let Some(unit) = distribution_unit(config, deadline)? {
-        let mut paths = unit.list("DropInPaths");
-        paths.retain(|path| !placeholder::is_own_file(path));
-        paths.insert(0, unit.get("FragmentPath").to_owned());
-        for path in &paths {
-            let text = files::read(Path::new(path))?.unwrap_or_default();
-            settings.extend(unit_file::parse(&String::from_utf8_lossy(&text)));
-        }
-    }
-    Ok(settings)
+    let Some(unit) = distribution_unit(config, deadline)? else {
+        return Ok(Vec::new());
+    };
+    Ok(unit.settings()?.into_iter().map(|(_, setting)| setting).collect())
 }
 
 /// Writes a unit that lasts until the next boot. It is no secret: systemd shows the settings of units to every user.
@@ -136,14 +129,20 @@ impl Unit {
     }
 }
 
+/// The value of `MYSQLD_OPTS` in the server's environment.
+pub(in crate::mysql) fn mysqld_opts(server: &Process) -> Option<String> {
+    let environment = std::fs::read(format!("/proc/{}/environ", server.pid)).unwrap_or_default();
+    let environment = String::from_utf8_lossy(&environment);
+    let value = environment
+        .split('\0')
+        .find_map(|entry| entry.strip_prefix("MYSQLD_OPTS="));
+    value.map(str::to_owned)
+}
+
 /// The server's command line without what its unit inserted from `MYSQLD_OPTS`.
 pub(super) fn arguments_from_agent(server: &Process) -> Vec<String> {
     let mut arguments = server.arguments();
-    let environment = std::fs::read(format!("/proc/{}/environ", server.pid)).unwrap_or_default();
-    let environment = String::from_utf8_lossy(&environment);
-    let inserted = environment
-        .split('\0')
-        .find_map(|entry| entry.strip_prefix("MYSQLD_OPTS="));
+    let inserted = mysqld_opts(server);
     let first_own = arguments
         .iter()
         .rposition(|argument| argument.starts_with("--datadir="));

@@ -78,6 +78,8 @@ pub(crate) struct NodeFacts {
     pub(crate) keepalived: bool,
     /// The active units that stop together with the database unit.
     pub(crate) dependents: Vec<String>,
+    /// The administrator's commands in the database unit, such as `ExecStart`, each with its file.
+    pub(crate) unit_commands: BTreeMap<String, String>,
     /// The clients in baton's firewall rules; none without such rules.
     pub(crate) allowed_clients: Option<Vec<Clients>>,
     pub(crate) connected_clients: Vec<IpAddr>,
@@ -156,6 +158,7 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
         && (systemd::is_enabled(systemd::KEEPALIVED) || process::named("keepalived").is_some());
     if let Some(server) = &facts.server {
         facts.dependents = systemd::active_dependents(server.product.unit())?;
+        facts.unit_commands = systemd::custom_commands()?;
     }
     let rules = files::read(Path::new(firewall::RULES))?;
     facts.allowed_clients = rules.map(|rules| firewall::clients(&String::from_utf8_lossy(&rules)));

@@ -142,6 +142,16 @@ pub(super) fn check_options(node: &NodeFacts, required: &Settings) -> Vec<Proble
         .parent()
         .unwrap_or("/".as_ref())
         .display();
+    if let Some(file) = node.unit_commands.get("ExecStart")
+        && !server.command_line_only.is_empty()
+    {
+        let problem = format!(
+            "the cluster does not use ExecStart in {file}, so the server would lose {}. Add these options with the same values \
+             under [mysqld] in {directory}/60-local.cnf, which needs no restart",
+            server.command_line_only.join(", ")
+        );
+        add(problem, Some(format!("systemctl cat {}", server.product.unit())));
+    }
     let Some(late) = &server.late_options else {
         let fix = format!("mkdir -p {directory} && echo '!includedir {directory}' >>/etc/mysql/my.cnf");
         add(

@@ -121,6 +121,20 @@ fn what_would_defeat_the_required_settings_or_the_copy_is_refused() {
 }
 
 #[test]
+fn a_units_own_command_is_named_and_refused_if_options_would_be_lost() {
+    let (spec, mut nodes) = (spec(2), nodes(2));
+    nodes[0].unit_commands = [("ExecStart".to_owned(), "/etc/override.conf".to_owned())].into();
+    let text = warnings(&Layout::new(&spec, &nodes, false).unwrap()).concat();
+    assert!(text.contains("on web1: ExecStart in /etc/override.conf."), "{text}");
+    edit(&mut nodes[0]).command_line_only = vec!["--sql-mode".to_owned()];
+    assert_refused(
+        &spec,
+        &nodes,
+        "/etc/override.conf, so the server would lose --sql-mode.",
+    );
+}
+
+#[test]
 fn a_node_with_less_memory_than_the_buffer_pool_is_named() {
     let (spec, mut nodes) = (spec(3), nodes(3));
     set(&mut nodes[0], "innodb_buffer_pool_size", "6000000000");

@@ -33,6 +33,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         lines.extend(new_cluster(layout));
     }
     lines.extend(layout.recipients.iter().filter_map(|node| too_small(layout, node)));
+    lines.extend(layout.nodes.iter().filter_map(|node| unused_commands(layout, node)));
     if spec.uses_sbd() {
         lines.push("The watchdog resets a node that loses quorum, with everything that runs on it.".to_owned());
     } else if !spec.has_fencing && !spec.fences_automatically() {
@@ -97,6 +98,18 @@ fn tls(layout: &Layout<'_>) -> String {
              private CA that signed it and rerun this command, or see docs/security.md."
         ),
     }
+}
+
+fn unused_commands(layout: &Layout<'_>, node: &NodeFacts) -> Option<String> {
+    if node.unit_commands.is_empty() || node.in_cluster || layout.spec.is_witness(&node.node) {
+        return None;
+    }
+    let commands = Vec::from_iter(node.unit_commands.iter().map(|(key, file)| format!("{key} in {file}")));
+    Some(format!(
+        "The cluster starts the server itself, and does NOT run these commands of its unit on {}: {}. See docs/systemd.md.",
+        node.node,
+        commands.join(", ")
+    ))
 }
 
 /// The buffer pool is most of a server's memory.

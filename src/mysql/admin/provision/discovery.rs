@@ -7,7 +7,7 @@ use super::{ASK, Parameters, Product, config_of};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::config::configured::{Configured, STANDARD_FILES};
-use crate::mysql::server::daemon;
+use crate::mysql::server::{daemon, unit};
 use crate::mysql::state::Liveness;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
@@ -16,6 +16,16 @@ use crate::sys::process::{self, Process};
 /// Recent packages create this one for a new installation.
 const NEW_MARIADB_DATADIR: &str = "/var/lib/mariadb";
 const MARKER: &str = "baton_probe";
+/// The options that the agent passes itself, that only concern the way of starting, or that [`check_standard`] checks.
+const REPRODUCED: [&str; 7] = [
+    "datadir",
+    "socket",
+    "pid_file",
+    "log_error",
+    "user",
+    "daemonize",
+    "defaults_file",
+];
 
 /// The server process of this host. Servers in containers do not count.
 pub(crate) fn running_server() -> Option<Process> {
@@ -28,6 +38,32 @@ pub(super) fn options(config: &Config, server: Option<&Process>) -> Result<Confi
     let arguments = server.map(Process::arguments).unwrap_or_default();
     let arguments = arguments.get(1..).unwrap_or_default().join(" ");
     Ok(Configured::parse(&format!("{printed} {arguments}")))
+}
+
+/// The names of the options that the running server has only from its command line, and would lose under the agent.
+pub(super) fn command_line_only(config: &Config) -> Result<Vec<String>> {
+    let Liveness::Running(server) = daemon::find(&config.datadir)? else {
+        return Ok(Vec::new());
+    };
+    let inherited = unit::mysqld_opts(&server).unwrap_or_default();
+    let printed = daemon::configured_options(config, Deadline::after(ASK))?;
+    let kept = Configured::parse(&format!("{printed} {inherited}"));
+    Ok(missing_from(&kept, &server.arguments()))
+}
+
+/// Without the values, which may be passwords.
+fn missing_from(kept: &Configured, arguments: &[String]) -> Vec<String> {
+    let mut names = Vec::new();
+    for argument in arguments {
+        if let Some((name, value)) = Configured::parse(argument).iter().next() {
+            if !REPRODUCED.contains(&name) && kept.get(name) != Some(value) {
+                names.push(format!("--{}", name.replace('_', "-")));
+            }
+        } else if argument.starts_with('-') {
+            names.push(argument.chars().take(2).collect());
+        }
+    }
+    names
 }
 
 /// The options that would override baton's settings; none if the server would not read those at all. A temporary file with a
@@ -97,7 +133,8 @@ fn check_standard(server: &Process, options: &Configured, binary: &Path, default
         return Ok(());
     };
     Err(Error::State(format!(
-        "its server (process {}) runs {unusual}, which setup cannot reproduce on other nodes: see docs/manual-setup.md",
+        "its server (process {}) runs {unusual}, which setup cannot reproduce on other nodes. Make it start like the \
+         distribution's (`systemctl cat mariadb mysql` shows any ExecStart of your own), or see docs/manual-setup.md",
         server.pid
     )))
 }
@@ -130,6 +167,15 @@ fn parameters(datadir: &Path, options: &Configured, defaults: &Config) -> Parame
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_argument_is_lost_unless_the_agent_or_an_option_file_has_it() {
+        let kept = Configured::parse("--max_connections=50 --sql_mode=ANSI --skip-name-resolve");
+        let line =
+            "/usr/sbin/mysqld --datadir=/srv --max-connections=50 --sql-mode= --skip-name-resolve --port 3307 -P3307";
+        let arguments = Vec::from_iter(line.split(' ').map(str::to_owned));
+        assert_eq!(missing_from(&kept, &arguments), ["--sql-mode", "--port", "-P"]);
+    }
 
     #[test]
     fn only_what_differs_from_the_defaults_becomes_a_parameter() {
