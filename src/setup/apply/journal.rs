@@ -5,6 +5,8 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use serde_json::{Value, json};
+
 use super::files::{backup_of, needs_backup};
 use super::{host, pacemaker};
 use crate::error::{Error, Result};
@@ -123,10 +125,49 @@ pub(crate) fn read() -> Result<Vec<Change>> {
         return Ok(Vec::new());
     };
     let unreadable = |_| Error::State(format!("{JOURNAL} is unreadable: delete it, and rerun this command"));
-    serde_json::from_str(&String::from_utf8_lossy(&json)).map_err(unreadable)
+    parse(&json).map_err(unreadable)
+}
+
+/// Also reads the format of earlier releases, whose files all belonged to root, and whose server had the default paths.
+fn parse(json: &[u8]) -> serde_json::Result<Vec<Change>> {
+    let mut changes: Vec<Value> = serde_json::from_slice(json)?;
+    for change in &mut changes {
+        if change == "CancelAwaitData" {
+            *change = json!({"CancelAwaitData": {}});
+        } else if let Some(Value::Object(file)) = change.get_mut("WriteFile")
+            && let Some(group) = file.remove("group")
+        {
+            file.insert("owner".to_owned(), json!({"Ids": [0, group]}));
+        }
+    }
+    serde_json::from_value(changes.into())
 }
 
 fn write(journal: &[Change]) -> Result<()> {
     files::private_directory(Path::new(JOURNAL).parent().unwrap_or(Path::new("/")))?;
     files::replace(Path::new(JOURNAL), output::shown(&journal)?.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_journals_of_an_earlier_release_are_read_in_full() {
+        let primary = parse(include_bytes!("../../../tests/fixtures/setup/a57da82-rollback-n1.json")).unwrap();
+        let replica = parse(include_bytes!("../../../tests/fixtures/setup/a57da82-rollback-n2.json")).unwrap();
+        assert_eq!((primary.len(), replica.len()), (17, 18));
+        assert!(primary[0] == Change::DeleteResources);
+        assert!(replica[0] == Change::CancelAwaitData(provision::Parameters::new()));
+        let Change::WriteFile(file) = &replica[10] else {
+            panic!("corosync.conf is not restored");
+        };
+        assert_eq!(file.path, Path::new("/etc/corosync/corosync.conf"));
+        assert_eq!(
+            (file.content.len(), file.mode, file.owner.ids().unwrap()),
+            (1829, 0o644, (0, 0))
+        );
+        // A rollback stores the remaining changes in the current format.
+        assert!(parse(output::shown(&replica).unwrap().as_bytes()).unwrap() == replica);
+    }
 }
