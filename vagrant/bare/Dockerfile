@@ -6,6 +6,8 @@ ARG LAB_FLAVOUR
 ENV container=docker
 COPY bare/packages.sh /opt/baton-lab/bare/
 RUN /opt/baton-lab/bare/packages.sh
+COPY bare/boot.sh /opt/baton-lab/bare/
 
+ENV LAB_FLAVOUR=${LAB_FLAVOUR}
 STOPSIGNAL SIGRTMIN+3
-CMD ["/sbin/init"]
+CMD ["/opt/baton-lab/bare/boot.sh"]
