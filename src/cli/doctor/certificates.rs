@@ -15,8 +15,9 @@ pub(super) fn unverified(resource: &Resource) -> Option<Finding> {
     if !is_true(get("replication_ssl")?) || verifies_host_name(resource) || get("replication_ssl_ca").is_some() {
         return None;
     }
-    let text = "replication is encrypted, but replicas do not verify the primary's TLS certificate (see docs/security.md). \
-                Copy the CA certificate that signed the servers' certificates to /etc/mysql/ca.pem on every node, then:";
+    let text = "replication is encrypted, but replicas do not verify the primary's TLS certificate. Unless one private CA has \
+                signed the certificates of all servers, issue new ones as in docs/security.md. Copy the CA's certificate to \
+                /etc/mysql/ca.pem on every node, then:";
     Some(Finding::degraded(text).next(format!(
         "crm_resource --resource {} --set-parameter replication_ssl_ca --parameter-value /etc/mysql/ca.pem && baton restart",
         resource.id

@@ -59,14 +59,14 @@ fn is_generated(certificate: &Path) -> bool {
 fn find_ca(certificate: &Path, ca: Option<PathBuf>) -> OwnCertificate {
     let mut reason = match verify(certificate, certificate) {
         Ok(()) => return OwnCertificate::Verifiable(certificate.display().to_string()),
-        Err(error) => format!("ssl_ca is not set, and {error}"),
+        Err(error) => format!("ssl_ca is not set, and it is not a valid self-signed certificate ({error})"),
     };
     if let Some(ca) = ca {
         // Without a host name to check, anyone could get a certificate that passes.
         if tls::system_bundle().is_some_and(|bundle| bundle.canonicalize().ok() == ca.canonicalize().ok()) {
             reason = format!("ssl_ca is {}, which trusts all public CAs", ca.display());
         } else if let Err(error) = verify(certificate, &ca) {
-            reason = error;
+            reason = format!("it cannot be verified with {} ({error})", ca.display());
         } else {
             return OwnCertificate::Verifiable(ca.display().to_string());
         }
@@ -85,7 +85,7 @@ fn verify(certificate: &Path, ca: &Path) -> Result<(), String> {
     }
     let detail = output.stderr.lines().find_map(|line| line.split_once("lookup: "));
     let detail = detail.map_or(output.stderr.lines().next().unwrap_or_default(), |(_, text)| text);
-    Err(format!("{certificate} cannot be verified with {ca} ({detail})"))
+    Err(detail.to_owned())
 }
 
 #[cfg(test)]
