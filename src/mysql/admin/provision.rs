@@ -1,7 +1,7 @@
 //! What `baton setup` finds out about a server, and prepares in it.
 
 mod accounts;
-mod configured;
+mod certificate;
 mod discovery;
 mod survey;
 
@@ -15,6 +15,7 @@ use super::options;
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::store;
+pub(crate) use crate::mysql::config::configured::Configured;
 use crate::mysql::config::{self, Config};
 use crate::mysql::dialect;
 pub(crate) use crate::mysql::dialect::{CERTIFICATE, Family, Product};
@@ -27,7 +28,7 @@ use crate::sys::files::free_space;
 pub(crate) use accounts::{
     AdminLogin, copy_local_accounts, create_admin, create_replication_accounts, drop_admin, has_admin,
 };
-pub(crate) use configured::Configured;
+pub(crate) use certificate::OwnCertificate;
 pub(crate) use discovery::{discover, running_server};
 pub(crate) use survey::ServerSettings;
 
@@ -49,8 +50,11 @@ pub(crate) struct Installed {
     pub(crate) options: Configured,
     /// Those that come after baton's file, and so override it; none if the server would not read that file.
     pub(crate) late_options: Option<Configured>,
+    /// The names of the options that it has only from its command line.
+    pub(crate) command_line_only: Vec<String>,
     /// Why it would not start with these options.
     pub(crate) rejection: Option<String>,
+    pub(crate) own_certificate: Option<OwnCertificate>,
     /// The applications' schemas.
     pub(crate) schemas: Vec<String>,
     pub(crate) bytes: u64,
@@ -99,6 +103,7 @@ pub(crate) fn look_at_standalone(login: Option<&AdminLogin>) -> Result<Option<In
         return Ok(None);
     };
     server.late_options = discovery::late_options(&config, server.product)?;
+    server.command_line_only = discovery::command_line_only(&config)?;
     if let Some(Err(error)) = refusal {
         (server.refusal, server.settings) = (Some(error.to_string()), None);
     }
@@ -125,7 +130,9 @@ fn look(parameters: &Parameters, config: &Config) -> Result<Option<Installed>> {
         port: config.replication.port,
         options: discovery::options(config, process.as_ref())?,
         late_options: Some(Configured::default()),
+        command_line_only: Vec::new(),
         rejection: None,
+        own_certificate: None,
         schemas: schemas(&config.datadir)?,
         bytes: give::size(&config.datadir),
         running: process.is_some(),
@@ -140,6 +147,7 @@ fn look(parameters: &Parameters, config: &Config) -> Result<Option<Installed>> {
     {
         server.refusal = Some(error.to_string());
     }
+    server.own_certificate = certificate::own(&server);
     Ok(Some(server))
 }
 
@@ -233,6 +241,31 @@ fn is_table(file: &std::io::Result<std::fs::DirEntry>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Installed {
+        /// A running server without options or data.
+        pub(crate) fn example(product: Product, datadir: &str) -> Installed {
+            Installed {
+                product,
+                parameters: [].into(),
+                port: 3306,
+                options: Configured::default(),
+                late_options: Some(Configured::default()),
+                command_line_only: Vec::new(),
+                rejection: None,
+                own_certificate: None,
+                datadir: datadir.to_owned(),
+                schemas: Vec::new(),
+                bytes: 0,
+                running: true,
+                refusal: None,
+                source: None,
+                is_replica: false,
+                is_whole: true,
+                settings: None,
+            }
+        }
+    }
 
     #[test]
     fn what_every_server_has_is_no_data() {

@@ -1,9 +1,10 @@
 use super::layout::Layout;
-use super::settings::{self, Tls};
+use super::settings;
 use super::steps_tests::{dry_run, plan};
 use super::tests::{assert_refused, edit, nodes, set, settings, spec};
 use super::warnings::warnings;
-use crate::mysql::admin::provision::{Configured, Product};
+use crate::mysql::admin::provision::{Configured, OwnCertificate, Product};
+use crate::setup::spec::CA_FILE;
 
 #[test]
 fn an_existing_binary_log_keeps_its_name_and_a_new_one_expires() {
@@ -80,15 +81,24 @@ fn the_plan_lists_only_settings_that_change() {
 
 #[test]
 fn an_administrators_certificate_is_not_replaced() {
-    for (options, expected) in [
-        ("", Tls::ClusterCa),
-        ("--ssl-cert=/etc/mysql/baton.pem", Tls::ClusterCa),
-        ("--ssl-cert=/etc/ssl/db.pem", Tls::OwnCertificate),
-        ("--skip-ssl", Tls::Disabled),
+    let signed = Some(OwnCertificate::Verifiable("/etc/ssl/ca.pem".to_owned()));
+    let unknown = Some(OwnCertificate::Unverifiable("it has expired".to_owned()));
+    for (options, own, ca, note) in [
+        ("", None, Some(CA_FILE), "a CA of this cluster"),
+        ("", signed.clone(), Some("/etc/ssl/ca.pem"), "against /etc/ssl/ca.pem"),
+        ("", unknown, None, "NOT verified: it has expired. To verify it, set"),
+        ("--skip-ssl", signed, None, "NOT encrypted"),
     ] {
-        let mut nodes = nodes(1);
+        let (spec, mut nodes) = (spec(2), nodes(2));
         edit(&mut nodes[0]).options = Configured::parse(options);
-        assert_eq!(Tls::of(edit(&mut nodes[0])), expected, "{options}");
+        edit(&mut nodes[0]).own_certificate = own.clone();
+        let layout = Layout::new(&spec, &nodes, false).unwrap();
+        assert_eq!(layout.parameters().get("replication_ssl_ca").map(String::as_str), ca);
+        assert_eq!(
+            layout.settings.iter().any(|(name, _)| name == "ssl_cert"),
+            own.is_none()
+        );
+        assert!(warnings(&layout).concat().contains(note), "{note}");
     }
 }
 
@@ -119,6 +129,20 @@ fn what_would_defeat_the_required_settings_or_the_copy_is_refused() {
     ] {
         assert_refused(&spec, &nodes, part);
     }
+}
+
+#[test]
+fn a_units_own_command_is_named_and_refused_if_options_would_be_lost() {
+    let (spec, mut nodes) = (spec(2), nodes(2));
+    nodes[0].unit_commands = [("ExecStart".to_owned(), "/etc/override.conf".to_owned())].into();
+    let text = warnings(&Layout::new(&spec, &nodes, false).unwrap()).concat();
+    assert!(text.contains("on web1: ExecStart in /etc/override.conf."), "{text}");
+    edit(&mut nodes[0]).command_line_only = vec!["--sql-mode".to_owned()];
+    assert_refused(
+        &spec,
+        &nodes,
+        "/etc/override.conf, so the server would lose --sql-mode.",
+    );
 }
 
 #[test]

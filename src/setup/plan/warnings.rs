@@ -6,7 +6,7 @@ use super::layout::Layout;
 use super::servers::{MB, some_of};
 use super::settings::{self, Tls};
 use super::{access, source};
-use crate::mysql::admin::provision::ServerSettings;
+use crate::mysql::admin::provision::{OwnCertificate, ServerSettings};
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ACCOUNT_SCRIPT, Mode};
@@ -33,6 +33,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         lines.extend(new_cluster(layout));
     }
     lines.extend(layout.recipients.iter().filter_map(|node| too_small(layout, node)));
+    lines.extend(layout.nodes.iter().filter_map(|node| unused_commands(layout, node)));
     if spec.uses_sbd() {
         lines.push("The watchdog resets a node that loses quorum, with everything that runs on it.".to_owned());
     } else if !spec.has_fencing && !spec.fences_automatically() {
@@ -73,23 +74,42 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
 }
 
 fn new_cluster(layout: &Layout<'_>) -> Vec<String> {
-    let tls = match layout.tls {
-        Tls::ClusterCa => {
-            "Replication uses TLS, verified against a CA of this cluster. Clients see its certificates too."
-        }
-        Tls::OwnCertificate => {
-            "The server keeps your TLS certificate, and all nodes get a copy of it. Replication is encrypted, but NOT verified: \
-             see docs/security.md."
-        }
-        Tls::Disabled => "Replication is NOT encrypted, because the server has TLS disabled.",
-    };
-    let mut lines = vec![tls.to_owned()];
+    let mut lines = vec![tls(layout)];
     if let Some(settings) = layout.primary.settings() {
         lines.extend(repointing(layout));
         lines.extend(tables(settings));
         lines.extend(server(layout, settings));
     }
     lines
+}
+
+fn tls(layout: &Layout<'_>) -> String {
+    let kept = "The server keeps your TLS certificate, and all nodes get a copy of it.";
+    match (layout.tls, &layout.server.own_certificate) {
+        (Tls::Disabled, _) => "Replication is NOT encrypted, because the server has TLS disabled.".to_owned(),
+        (_, None) => {
+            "Replication uses TLS, verified against a CA of this cluster. Clients see its certificates too.".to_owned()
+        }
+        (_, Some(OwnCertificate::Verifiable(ca))) => format!(
+            "{kept} Replicas verify it against {ca}, without the host name, and cannot connect once it has expired."
+        ),
+        (_, Some(OwnCertificate::Unverifiable(reason))) => format!(
+            "{kept} Replication is encrypted, but NOT verified: {reason}. To verify it, set ssl_ca to a file with the \
+             private CA that signed it and rerun this command, or see docs/security.md."
+        ),
+    }
+}
+
+fn unused_commands(layout: &Layout<'_>, node: &NodeFacts) -> Option<String> {
+    if node.unit_commands.is_empty() || node.in_cluster || layout.spec.is_witness(&node.node) {
+        return None;
+    }
+    let commands = Vec::from_iter(node.unit_commands.iter().map(|(key, file)| format!("{key} in {file}")));
+    Some(format!(
+        "The cluster starts the server itself, and does NOT run these commands of its unit on {}: {}. See docs/systemd.md.",
+        node.node,
+        commands.join(", ")
+    ))
 }
 
 /// The buffer pool is most of a server's memory.
