@@ -16,6 +16,7 @@ use crate::sys::clock;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
+const HELP: &[&str] = &["--help", "--verbose"];
 const REQUEST: &str = "check-options";
 const REPLY: &str = "checked-options";
 /// For the server binary, which usually needs 0.1 s.
@@ -36,15 +37,11 @@ struct Reply {
 /// When the server binary cannot be run.
 pub(super) fn rejection(config: &Config) -> Result<Option<String>> {
     let (binary, deadline) = (daemon::binary(config)?, Deadline::after(CHECK));
-    let mode: &[&str] = match daemon::product(&binary, deadline)?.family {
-        Family::MariaDb => &["--help", "--verbose"],
+    let mode = match daemon::product(&binary, deadline)?.family {
+        Family::MariaDb => HELP,
         Family::MySql => &["--validate-config"],
     };
-    // A second process in the real data directory would be mistaken for the server.
-    let last = ["--datadir=/", "--skip-log-error"].iter().chain(mode);
-    let arguments = daemon::arguments(config, last.map(|option| (*option).to_owned()).collect());
-    let command = Command::new(binary.display().to_string()).args(arguments);
-    let output = command.under(&daemon::account(config)?).run(deadline)?;
+    let output = dry_start(config, mode)?.run(deadline)?;
     // Without its data directory the binary does not know the installed plugins, but the running server does.
     let is_known = |name: &str| {
         let connection = connect::local_connection(config, CHECK);
@@ -54,6 +51,39 @@ pub(super) fn rejection(config: &Config) -> Result<Option<String>> {
     // MariaDB exits with 0 after an invalid value for a storage engine.
     let has_failed = !output.status.success() || errors.iter().any(|error| error.contains("Error while setting value"));
     Ok((has_failed && !errors.is_empty()).then(|| errors.join("; ")))
+}
+
+/// Those of these variables and values that a restart would change. A variable that no option can set is left out.
+pub(super) fn changed_by_restart(config: &Config, variables: &[(&str, &str)]) -> Result<Vec<String>> {
+    let help = dry_start(config, HELP)?.run(Deadline::after(CHECK))?.stdout;
+    let changed = variables.iter().filter(|(name, value)| differs(&help, name, value));
+    Ok(changed.map(|(name, _)| (*name).to_owned()).collect())
+}
+
+/// `help` ends with a table of the options and the values that they would have.
+fn differs(help: &str, variable: &str, value: &str) -> bool {
+    let name = variable.replace('_', "-");
+    for line in help.lines().skip_while(|line| !line.starts_with("-----")) {
+        let (option, start_value) = line.split_once(' ').unwrap_or((line, ""));
+        // The option for time_zone is default-time-zone.
+        if option == name || option.strip_prefix("default-") == Some(&name) {
+            return match (start_value.trim(), value) {
+                ("TRUE", "ON") | ("FALSE", "OFF") | ("(No default value)", "" | "SYSTEM") => false,
+                (start, now) if now.parse::<f64>().is_ok() => start.parse::<f64>() != now.parse(),
+                (start, now) => !start.eq_ignore_ascii_case(now),
+            };
+        }
+    }
+    false
+}
+
+/// Runs the server binary with the options of its next start, in a mode that serves nothing.
+fn dry_start(config: &Config, mode: &[&str]) -> Result<Command> {
+    // A second process in the real data directory would be mistaken for the server.
+    let last = ["--datadir=/", "--skip-log-error"].iter().chain(mode);
+    let arguments = daemon::arguments(config, last.map(|option| (*option).to_owned()).collect());
+    let command = Command::new(daemon::binary(config)?.display().to_string()).args(arguments);
+    Ok(command.under(&daemon::account(config)?))
 }
 
 fn errors(printed: &str, is_known: impl Fn(&str) -> bool) -> Vec<&str> {
@@ -126,5 +156,24 @@ mod tests {
             errors(printed, |name| name.starts_with("server")),
             ["/usr/sbin/mariadbd: unknown variable 'max_conections=5'"]
         );
+    }
+
+    #[test]
+    fn a_variable_is_compared_with_the_value_of_the_next_start() {
+        let help = "wait-timeout is explained here\n----- -----\nautocommit   TRUE\nsql-mode   \nwait-timeout   500\n\
+                    long-query-time   10\ndefault-time-zone   (No default value)\n";
+        for (variable, same, other) in [
+            ("autocommit", "ON", "OFF"),
+            ("sql_mode", "", "ANSI_QUOTES"),
+            ("wait_timeout", "500", "77"),
+            ("long_query_time", "10.000000", "0.500000"),
+            ("time_zone", "SYSTEM", "+01:00"),
+        ] {
+            assert!(
+                !differs(help, variable, same) && differs(help, variable, other),
+                "{variable}"
+            );
+        }
+        assert!(!differs(help, "sql_safe_updates", "OFF"));
     }
 }

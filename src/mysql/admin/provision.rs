@@ -111,6 +111,12 @@ pub(crate) fn look_at_standalone(login: Option<&AdminLogin>) -> Result<Option<In
         settings.tables = survey::risky_tables(&config)?;
         // Without a login, the options of an installed plugin would look mistyped.
         server.rejection = options::rejection(&config)?;
+        // MySQL marks a variable as changed after any client's SET SESSION, too.
+        if server.product.family == Family::MySql {
+            let marked = settings.runtime_changes.iter();
+            let marked = Vec::from_iter(marked.map(|name| (name.as_str(), settings.variable(name))));
+            settings.runtime_changes = options::changed_by_restart(&config, &marked)?;
+        }
     }
     Ok(Some(server))
 }

@@ -279,11 +279,18 @@ pub(super) fn restore_clone(id: &str) -> Result<()> {
         "cibadmin",
         &["--replace", "--scope", "resources", "--xml-file", ADOPTED_RESOURCE],
     )?;
-    run("crm_resource", &["--cleanup", "--resource", id])?;
+    let clean_up = || run("crm_resource", &["--cleanup", "--resource", id]);
+    clean_up()?;
     let mut context = clone_context(id)?;
     Deadline::after(SERVER_LIMIT).poll("the old agent to promote the server", INTERVAL, || {
-        // Without replicas, the old agent sets no promotion score.
-        if context.refresh().is_ok() && context.runs_on(&context.resource.id, &context.own_name) {
+        if context.refresh().is_err() {
+            return Ok(None);
+        }
+        // Pacemaker does not repeat a failed start by itself, and the database is down meanwhile.
+        if context.start_failure(&context.own_name).is_some() {
+            clean_up()?;
+        } else if context.runs_on(&context.resource.id, &context.own_name) {
+            // Without replicas, the old agent sets no promotion score.
             context.set_score(&context.own_name, "100")?;
         }
         Ok((context.primary().as_ref() == Some(&context.own_name)).then_some(()))
