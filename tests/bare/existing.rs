@@ -70,7 +70,7 @@ const OTHER_AGENT: &str = r#"crm --force configure load update - <<END
 property stonith-enabled=false
 primitive sql ocf:heartbeat:mariadb params binary=/usr/sbin/mariadbd client_binary=mariadb node_list="n1 n2" \
     replication_user=copy replication_passwd=copy additional_parameters="--max-connections=222 --wait-timeout=99" \
-    op monitor interval=3s role=Promoted op monitor interval=4s role=Unpromoted
+    op start timeout=120s op stop timeout=120s op monitor interval=3s role=Promoted op monitor interval=4s role=Unpromoted
 clone sql-all sql meta promotable=true notify=true
 primitive vip ocf:heartbeat:IPaddr2 params ip=$VIP cidr_netmask=24
 colocation vip-with-sql inf: vip sql-all:Promoted
@@ -124,6 +124,45 @@ fn adopt(configuration: &str) {
         .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
         .expect(0);
     a_failover_loses_nothing(&nodes, "mariadb");
+}
+
+/// What keeps replication from starting, or would be lost, unless setup knows of it.
+const PECULIARITIES: &str = r#"
+    set -e
+    client=$(basename "$(command -v mariadb || command -v mysql)")
+    $client --execute "CREATE USER ''@n2, ''@localhost"
+    cd /etc/mysql
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db.example -keyout db.key -out db.pem
+    chown mysql db.key
+    printf '[mysqld]\nssl_cert = /etc/mysql/db.pem\nssl_key = /etc/mysql/db.key\n' >$client.conf.d/zy-local.cnf
+    printf '[Service]\nExecStart=\nExecStart=/usr/sbin/%sd --max-connections=77\n' $client |
+        install -D -m 644 /dev/stdin /etc/systemd/system/$client.service.d/override.conf
+    systemctl daemon-reload
+    systemctl restart $client"#;
+
+#[test]
+#[ignore = "three minutes"]
+fn a_server_keeps_its_certificate_and_its_command_line_options() {
+    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
+        let nodes = Nodes::start(2, flavour);
+        nodes.type_there(PECULIARITIES);
+        let refusal = words(&nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(2))));
+        assert!(refusal.contains("would lose --max-connections"), "{refusal}");
+        nodes.type_there(&format!(
+            "echo max_connections = 77 >>/etc/mysql/{client}.conf.d/zy-local.cnf"
+        ));
+        let told = words(&nodes.type_there(&nodes.setup(2)));
+        assert!(told.contains("does NOT run these commands"), "{told}");
+        let status = format!("{client} --vertical --execute 'SHOW REPLICA STATUS; SELECT @@max_connections'");
+        let status = nodes.sh("n2", &status).expect(0).stdout;
+        for line in [
+            "SSL_CA_File: /etc/mysql/db.pem",
+            "IO_Running: Yes",
+            "max_connections: 77",
+        ] {
+            assert!(status.contains(line), "{line}: {status}");
+        }
+    }
 }
 
 /// That server makes itself no certificate. The address is an alias, and the server listens at it alone.

@@ -141,6 +141,9 @@ impl Used {
         ] {
             assert!(told.contains(phrase), "{phrase}: {told}");
         }
+        // MariaDB also lists what its init_file has set.
+        let reset = "the restart resets them unless an option file has them too: wait_timeout.";
+        assert!(told.replace("max_user_connections, ", "").contains(reset), "{told}");
         if !setup.contains("--without-drill") {
             for phrase in [
                 "n2 was fenced in",
