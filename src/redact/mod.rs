@@ -24,6 +24,17 @@ pub(crate) fn is_public(name: &str, value: &str) -> bool {
     !has_login && (is_listed || name.starts_with("pcmk_") || name.ends_with("_timeout"))
 }
 
+/// A replica's error quotes the failed statement, and MariaDB replicates account statements with their clear-text passwords.
+pub(crate) fn redact_quoted_statement(error: &str) -> String {
+    let lower = error.to_ascii_lowercase();
+    let query = lower.find("query: '").unwrap_or(lower.len());
+    let ends = ["identified", "password"].map(|word| Some(query + lower[query..].find(word)? + word.len()));
+    match ends.into_iter().flatten().min() {
+        Some(end) => format!("{} {REDACTED}'", &error[..end]),
+        None => error.to_owned(),
+    }
+}
+
 /// Hides the secrets of these `NAME=VALUE` words in a message. Without quotes, the options of `--fence` become separate arguments,
 /// which an error message would repeat.
 pub(crate) fn redact_arguments(message: &str, arguments: &[String]) -> String {
@@ -55,6 +66,24 @@ mod tests {
             ("never_heard_of", "s3cret", false),
         ] {
             assert_eq!(is_public(name, value), public, "{name}={value}");
+        }
+    }
+
+    #[test]
+    fn a_quoted_statement_ends_before_its_password() {
+        for (error, shown) in [
+            (
+                "Query: 'CREATE USER a IDENTIFIED BY 'x' PASSWORD EXPIRE'",
+                "Query: 'CREATE USER a IDENTIFIED ***'",
+            ),
+            ("Query: 'set password for a = '*AB''", "Query: 'set password ***'"),
+            ("Query: 'DROP TABLE t'", "Query: 'DROP TABLE t'"),
+            (
+                "Access denied (using password: YES)",
+                "Access denied (using password: YES)",
+            ),
+        ] {
+            assert_eq!(redact_quoted_statement(error), shown);
         }
     }
 }

@@ -7,6 +7,7 @@ use crate::error::{Error, Result};
 use crate::mysql::config::credentials::{self, Tls};
 use crate::mysql::connection::Row;
 use crate::mysql::state::{Link, Thread, ThreadError};
+use crate::redact::redact_quoted_statement;
 
 /// Values by name: the rows of SHOW VARIABLES and SHOW STATUS.
 pub(crate) struct Named<'a>(pub(super) &'a [Row]);
@@ -80,10 +81,10 @@ fn thread(row: &Row, columns: &[&str]) -> Result<Thread> {
 
 fn thread_error(row: &Row, code: &str, text: &str) -> Result<Option<ThreadError>> {
     let code = u32::try_from(row.number(&[code])?).unwrap_or(u32::MAX);
-    let text = row.get(&[text]).unwrap_or("");
+    let text = redact_quoted_statement(row.get(&[text]).unwrap_or(""));
     // MySQL counts its attempts to connect. With the number it would be a new error each time, and each is told and logged.
     let counted = text.split_once(" This was attempt ").zip(text.split_once(" Message: "));
-    let text = counted.map_or_else(|| text.to_owned(), |((what, _), (_, why))| format!("{what} {why}"));
+    let text = counted.map_or_else(|| text.clone(), |((what, _), (_, why))| format!("{what} {why}"));
     Ok((code != 0).then_some(ThreadError { code, text }))
 }
 

@@ -20,6 +20,7 @@ use crate::mysql::decide::reason::Reason;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{Database, Source};
 use crate::mysql::state::{ApplierWork, NO_FALLBACK_MS, Server, Thread, ThreadError};
+use crate::redact::redact_quoted_statement;
 use crate::sys::deadline::Deadline;
 use semi_sync::SemiSyncWords;
 use source::change_source;
@@ -129,7 +130,7 @@ impl MySql {
         if let Some(worker) = self.connection.rows(WORKER_ERROR)?.first() {
             *error = ThreadError {
                 code: u32::try_from(worker.number(&["code"])?).unwrap_or(u32::MAX),
-                text: worker.text(&["text"])?.to_owned(),
+                text: redact_quoted_statement(worker.text(&["text"])?),
             };
         }
         Ok(())
