@@ -166,7 +166,8 @@ fn instance(element: &Element) -> Instance {
 /// `op_key="db_monitor_1000"`.
 fn failure(element: &Element) -> Failure {
     let reason = match (element.text("exitreason"), element.text("status")) {
-        ("" | "none", "complete") => &format!("the agent exited with code {}", element.text("exitcode")),
+        // Pacemaker 2.1 and 3.
+        ("" | "none", "complete" | "Done") => &format!("the agent exited with code {}", element.text("exitcode")),
         // For example "Timed Out".
         ("" | "none", status) => &format!("Pacemaker reports \"{status}\""),
         (reason, _) => reason,
@@ -234,6 +235,7 @@ mod tests {
         for (attributes, expected) in [
             ("exitreason='' status='Timed Out'", "Pacemaker reports \"Timed Out\""),
             ("exitreason='none' status='complete'", "the agent exited with code 1"),
+            ("exitreason='' status='Done'", "the agent exited with code 1"),
         ] {
             let element = Element::parse(&format!("<failure exitcode='1' {attributes}/>")).unwrap();
             assert_eq!(failure(&element).reason, expected);
