@@ -19,8 +19,7 @@ use crate::error::Result;
 pub(crate) trait LocalServer {
     /// Names the data directory's contents. Other data have another name, for example those of a backup.
     fn datadir_id(&self) -> Result<String>;
-    /// The position of restored data, and the file in which the backup tool left that position.
-    fn backup_position(&self) -> Result<Option<(Position, String)>>;
+    fn backup_note(&self) -> Result<Option<BackupNote>>;
     /// The process that owns the data directory. Waits for a dying one to end.
     fn liveness(&self) -> Result<Liveness>;
     /// The process, and what the server answers within `limit`.
@@ -183,4 +182,12 @@ pub(crate) struct Source<'a> {
     pub(crate) resume: Option<&'a Position>,
     /// Whether the replica acknowledges what it receives.
     pub(crate) acknowledge: bool,
+}
+
+/// The file in which a backup tool has left the position of restored data.
+pub(crate) struct BackupNote {
+    pub(crate) position: Position,
+    pub(crate) file: String,
+    /// It was written after the system tables were created, so it is no leftover of earlier data.
+    pub(crate) came_with_data: bool,
 }

@@ -13,7 +13,7 @@ use super::world::{World, node_named};
 use crate::error::Result;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::gtid::Position;
-use crate::mysql::node::{Database, LocalServer, Store};
+use crate::mysql::node::{BackupNote, Database, LocalServer, Store};
 use crate::mysql::state::{Answer, Disk, Liveness, LogEnd, Record, Seen, Server};
 use crate::sys::process;
 
@@ -77,7 +77,7 @@ impl LocalServer for FakeNode {
     }
 
     /// What is restored here has its position.
-    fn backup_position(&self) -> Result<Option<(Position, String)>> {
+    fn backup_note(&self) -> Result<Option<BackupNote>> {
         Ok(None)
     }
 

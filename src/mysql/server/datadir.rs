@@ -10,6 +10,7 @@ use std::time::UNIX_EPOCH;
 
 use crate::error::{Error, Result};
 use crate::mysql::gtid::Position;
+use crate::mysql::node::BackupNote;
 use crate::sys::files;
 
 /// Files that a server creates once and never replaces. The first one that exists counts: the system tablespace may have another
@@ -38,17 +39,19 @@ pub(crate) fn identity(datadir: &Path) -> Result<String> {
 const BACKUP_NOTES: [&str; 2] = ["mariadb_backup_binlog_info", "xtrabackup_binlog_info"];
 const LONGEST_NOTE: u64 = 1 << 20;
 
-/// The position of restored data, and the file that contains it.
+/// What a backup tool has noted beside restored data.
 ///
 /// # Errors
 /// When there is such a file and it cannot be read.
-pub(crate) fn backup_position(datadir: &Path) -> Result<Option<(Position, String)>> {
+pub(crate) fn backup_note(datadir: &Path) -> Result<Option<BackupNote>> {
     for name in BACKUP_NOTES {
         let path = datadir.join(name);
         let file = match files::open_regular(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => continue,
             other => other.map_err(|error| Error::file("cannot read", &path, error))?,
         };
+        let written = file.metadata().and_then(|meta| meta.modified());
+        let created = datadir.join("mysql").metadata().and_then(|meta| meta.created());
         let mut text = String::new();
         let read = file.take(LONGEST_NOTE).read_to_string(&mut text);
         read.map_err(|error| Error::file("cannot read", &path, error))?;
@@ -58,7 +61,14 @@ pub(crate) fn backup_position(datadir: &Path) -> Result<Option<(Position, String
         };
         let gtids = text.splitn(3, '\t').nth(2).ok_or_else(|| unexpected(text.clone()))?;
         let position = Position::parse(&gtids.replace('\n', "")).map_err(unexpected)?;
-        return Ok(Some((position, path.display().to_string())).filter(|(position, _)| !position.is_empty()));
+        if position.is_empty() {
+            return Ok(None);
+        }
+        return Ok(Some(BackupNote {
+            position,
+            file: path.display().to_string(),
+            came_with_data: matches!((written, created), (Ok(written), Ok(created)) if written >= created),
+        }));
     }
     Ok(None)
 }
@@ -105,8 +115,7 @@ mod tests {
     #[test]
     fn a_backup_says_for_which_position_it_stands() {
         let directory = tempfile::tempdir().unwrap();
-        let position =
-            || backup_position(directory.path()).map(|found| found.map(|(position, _)| position.to_string()));
+        let position = || backup_note(directory.path()).map(|found| found.map(|note| note.position.to_string()));
         assert_eq!(position().unwrap(), None);
         let note = directory.path().join("xtrabackup_binlog_info");
         std::fs::write(&note, "binlog.000002\t1234\t0-1-17\n").unwrap();
@@ -116,6 +125,18 @@ mod tests {
         assert_eq!(position().unwrap(), Some(format!("{uuid}:1-5:7")));
         std::fs::write(&note, "binlog.000002\n").unwrap();
         assert!(position().is_err());
+    }
+
+    #[test]
+    fn a_note_may_be_left_over_from_before_the_data_directory_was_initialized() {
+        let directory = tempfile::tempdir().unwrap();
+        let came_with_data = || backup_note(directory.path()).unwrap().unwrap().came_with_data;
+        let note = directory.path().join("mariadb_backup_binlog_info");
+        std::fs::create_dir(directory.path().join("mysql")).unwrap();
+        std::fs::write(&note, "binlog.000001\t1966\t0-1-8\n").unwrap();
+        assert!(came_with_data());
+        std::fs::File::open(&note).unwrap().set_modified(UNIX_EPOCH).unwrap();
+        assert!(!came_with_data());
     }
 
     #[test]

@@ -7,7 +7,7 @@ use crate::error::Result;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::dialect::rescue::Rescue;
 use crate::mysql::gtid::Position;
-use crate::mysql::node::{Database, LocalServer, Source};
+use crate::mysql::node::{BackupNote, Database, LocalServer, Source};
 use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{
     binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, stop_replication,
@@ -32,8 +32,8 @@ impl LocalServer for Host<'_> {
         datadir::identity(&self.config.datadir)
     }
 
-    fn backup_position(&self) -> Result<Option<(Position, String)>> {
-        datadir::backup_position(&self.config.datadir)
+    fn backup_note(&self) -> Result<Option<BackupNote>> {
+        datadir::backup_note(&self.config.datadir)
     }
 
     fn liveness(&self) -> Result<Liveness> {

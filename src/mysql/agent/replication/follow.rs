@@ -142,16 +142,20 @@ fn serving(resource: &Resource<'_>, primary: &str) -> Result<Server> {
 /// MariaDB primary that was a replica before has the position of its promotion. The file stays there: once the node has followed a
 /// primary, it is out of date.
 fn adopt_backup_position(resource: &Resource<'_>, record: &Record, server: Server) -> Result<Server> {
-    let noted = resource.server.backup_position()?;
-    let noted = noted.filter(|_| server.has_data && record.is_new());
-    let Some((position, file)) = noted.filter(|(position, _)| !server.gtids.covers(position)) else {
+    let Some(note) = resource.server.backup_note()? else {
         return Ok(server);
     };
+    // A server without application schemas is either the copy of another such server, or was initialized anew.
+    let is_copy = server.has_data || note.came_with_data;
+    if !is_copy || !record.is_new() || server.gtids.covers(&note.position) {
+        return Ok(server);
+    }
     log::info(&format!(
-        "the data is a copy taken at position {position}, according to {file}"
+        "the data is a copy taken at position {}, according to {}",
+        note.position, note.file
     ));
     let mut database = resource.server.connect()?;
-    database.adopt_position(&position)?;
+    database.adopt_position(&note.position)?;
     database.observe()
 }
 
@@ -166,7 +170,7 @@ fn unusable_data(
     if record.damage == Some(Damage::Tables) {
         return Ok(Some(Reason::DamagedTables));
     }
-    let is_noted = resource.server.backup_position()?.is_some();
+    let is_noted = resource.server.backup_note()?.is_some();
     if !is_noted && lacks_position(server, record, theirs) {
         return Ok(Some(Reason::NoPosition(primary.to_owned())));
     }
