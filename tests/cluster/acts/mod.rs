@@ -139,8 +139,8 @@ const LET_REPLICA_COME: Step = Cluster("crm_resource --clear --resource db-clone
 
 /// The acts of the demonstration, in this order. They need no third node: every run plays them on two, and with MySQL on three.
 pub(crate) const DEMO: [&str; 4] = ["server-killed", "power-off", "switchover", "server-frozen"];
-/// Close variants of acts that every run plays.
-const VARIANTS: [&str; 13] = [
+/// Close variants of acts that every run plays, or of the shutdowns and reboots in tests/bare.
+const VARIANTS: &[&str] = &[
     "two-servers-killed-without-writes",
     "switchover-one-way",
     "cluster-shut-down-primary-stays-away",
@@ -154,6 +154,25 @@ const VARIANTS: [&str; 13] = [
     "addresses-server-killed",
     "pair-quarantined-accepted",
     "voter-outage",
+    "two-servers-killed",
+    "executor-killed",
+    "switchover-to-replica-that-just-came",
+    "switchover-past-global-lock",
+    "disk-read-only",
+    "errant-flush",
+    "fencing-asked-by-the-target",
+    "fencing-each-other",
+    "primary-shut-down",
+    "cluster-shut-down",
+    "standby",
+    "replica-in-maintenance",
+    "data-gone",
+    "appliers-stopped",
+    "restarted-by-somebody-else",
+    "pair-outage",
+    "pair-errant-analyze",
+    "pair-replication-stopped",
+    "pair-replica-powered-off",
 ];
 /// Acts about the commands of `baton` that need no third node either.
 const COMMANDS: [&str; 10] = [
@@ -170,7 +189,7 @@ const COMMANDS: [&str; 10] = [
 ];
 /// Acts about what each family of servers does in its own way: every run plays them with both, on three nodes. What needs no
 /// Pacemaker, tests/server and tests/replication find out with both.
-pub(crate) const WITH_BOTH_SERVERS: [&str; 13] = [
+pub(crate) const WITH_BOTH_SERVERS: [&str; 12] = [
     "server-killed",
     "server-frozen",
     "power-off",
@@ -180,7 +199,6 @@ pub(crate) const WITH_BOTH_SERVERS: [&str; 13] = [
     "duplicate-key-repaired",
     "replication-restarted-by-hand",
     "restarted-without-its-tail",
-    "restarted-by-somebody-else",
     "last-replica-lost",
     "binary-logs-purged",
     "rebuild-interrupted",
