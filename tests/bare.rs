@@ -299,9 +299,10 @@ fn two_mysql_servers_become_a_cluster() {
     become_a_cluster(2, "sid");
 }
 
+/// Part of `make bench`.
 #[test]
-#[ignore = "a gigabyte"]
-fn a_gigabyte_takes_less_than_five_minutes() {
+#[ignore = "a measurement"]
+fn the_cost_of_setup_with_a_gigabyte_is_under_five_minutes() {
     let nodes = Nodes::start(2, "trixie");
     let fill = include_str!("../vagrant/provision/fill.sh");
     nodes.type_there(&format!("bash -s 1000 <<'END'\n{fill}END"));

@@ -13,8 +13,8 @@ const OWN_TABLE: &str =
 /// Moves the TLS key into the data directory, under a name that only the configuration identifies as a key.
 const KEY_IN_DATADIR: &str = r"
     cd /var/lib/mysql
-    openssl genpkey -algorithm ed25519 | install -o mysql -m 400 /dev/stdin tls-identity
-    printf '[mysqld]\nssl_key = /var/lib/mysql/tls-identity\n' >$(echo /etc/mysql/m*.conf.d)/zy-key.cnf";
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=n2 -keyout - | install -o mysql -m 400 /dev/stdin tls-identity
+    printf '[mysqld]\nssl_key = %s\nssl_cert = %s\n' $PWD/tls-identity $PWD/tls-identity >$(echo /etc/mysql/m*.conf.d)/zy-key.cnf";
 
 fn sql(nodes: &Nodes, node: &str, client: &str, statements: &str) {
     nodes

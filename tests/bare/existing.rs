@@ -79,8 +79,11 @@ location rather-n1 sql-all role=Promoted 200: n1
 END"#;
 
 #[test]
-fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
-    adopt(OTHER_AGENT);
+fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted_and_backed_up() {
+    let nodes = adopt(OTHER_AGENT);
+    systemd::return_to_n1(&nodes);
+    backup::check_checksums(&nodes, "mariadb");
+    backup::check_backup_and_restore(&nodes, "mariadb");
 }
 
 #[test]
@@ -93,7 +96,7 @@ fn a_cluster_with_the_mysql_agent_of_heartbeat_is_adopted() {
     );
 }
 
-fn adopt(configuration: &str) {
+fn adopt(configuration: &str) -> Nodes {
     let nodes = Nodes::start(2, "trixie");
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
@@ -124,6 +127,7 @@ fn adopt(configuration: &str) {
         .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
         .expect(0);
     a_failover_loses_nothing(&nodes, "mariadb");
+    nodes
 }
 
 /// What keeps replication from starting, or would be lost, unless setup knows of it.

@@ -40,9 +40,9 @@ pub(super) const BROKEN: &str = r#"
     rm mysql
     printf '#!/bin/sh\n[ "$1" != start ] || exit 1\nexec /usr/sbin/baton mysql "$@"\n' >mysql
     chmod 755 mysql"#;
-/// Setup has passed the broken agent on to n2, with the package.
-pub(super) const FIXED: &str = "ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql &&
-    ssh n2 ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql";
+/// Setup has passed the broken agent on to the other nodes, with the package.
+pub(super) const FIXED: &str = "for member in $LAB_MEMBERS; do
+    ssh ${member%=*} ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql || exit; done";
 
 /// The cutover fails, and every node ends up as it was. Afterwards, the client's rows reach the nodes in `with_data`.
 pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data: &[&str]) {
@@ -172,10 +172,14 @@ fn the_primary_loses_its_power_at_each_step() {
         nodes.lab(&["poweroff", "n1"]);
         nodes.lab(&["poweron", "n1"]);
         eprintln!("off after: {words}, {condition}");
-        // Where the cluster has the database, it has to see to this machine first.
+        // If the cluster has the database, n2 fences n1. Until n1 has rejoined, either copy of the CIB may be out of date.
         nodes.until(
             "n1",
-            "{ ! grep -q db-clone /var/lib/pacemaker/cib/cib.xml || baton status | grep 'n1 is primary'; } &&
+            "! grep -q n2 /etc/corosync/corosync.conf || crm_mon --one-shot | grep 'with quorum'",
+        );
+        nodes.until(
+            "n1",
+            "{ ! cibadmin --query | grep db-clone || baton status | grep 'n1 is primary'; } &&
             mariadb --execute 'SELECT @@read_only' | grep -xE '0|OFF'",
         );
         nodes.type_there("mariadb --execute 'INSERT INTO log.boots VALUES ()'");

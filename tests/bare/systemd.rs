@@ -17,7 +17,7 @@ fn await_health(nodes: &Nodes) {
     nodes.until("n1", "baton status");
 }
 
-fn return_to_n1(nodes: &Nodes) {
+pub(super) fn return_to_n1(nodes: &Nodes) {
     await_health(nodes);
     nodes.type_there("baton switchover n1 --yes");
     await_health(nodes);

@@ -76,4 +76,3 @@ else
     mariadb --execute "INSTALL SONAME 'simple_password_check'"
     systemctl restart mariadb
 fi
-"$client" --execute 'SET GLOBAL wait_timeout = 4242'

@@ -44,31 +44,31 @@ fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
 
 #[test]
 #[ignore = "five minutes"]
-fn the_backup_recipes_and_the_units_work_on_both_servers() {
-    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
-        let used = Used::start(flavour, client);
-        let nodes = &used.nodes;
-        used.set_up(&nodes.setup(2));
-        systemd::check_own_unit(nodes, client);
-        systemd::check_launch_failure(nodes);
-        systemd::check_oom_kill(nodes, client);
-        nodes.stop_client();
-        backup::check_checksums(nodes, client);
-        backup::check_backup_and_restore(nodes, client);
-    }
+fn a_used_mariadb_server_is_backed_up_and_gets_a_third_node() {
+    back_up_and_add_a_node("trixie", "mariadb");
 }
 
 #[test]
 #[ignore = "five minutes"]
-fn a_third_node_gets_the_settings_of_the_used_server() {
-    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
-        let used = Used::start_on(Nodes::start(3, flavour), client, TABLES);
-        let nodes = &used.nodes;
-        used.set_up(&nodes.setup(2));
-        nodes.type_there(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
-        nodes.type_there("scp -p /root/.my.cnf n3: && baton switchover n3 --yes");
-        used.check_application("n3");
-    }
+fn a_used_mysql_server_is_backed_up_and_gets_a_third_node() {
+    back_up_and_add_a_node("sid", "mysql");
+}
+
+fn back_up_and_add_a_node(flavour: &str, client: &'static str) {
+    let used = Used::start_on(Nodes::start(3, flavour), client, TABLES);
+    let nodes = &used.nodes;
+    used.set_up(&nodes.setup(2));
+    systemd::check_own_unit(nodes, client);
+    systemd::check_launch_failure(nodes);
+    systemd::check_oom_kill(nodes, client);
+    nodes.stop_client();
+    backup::check_checksums(nodes, client);
+    backup::check_backup_and_restore(nodes, client);
+
+    let (device, link) = (nodes.fence_device(&["n3"]), used.second_link());
+    nodes.type_there(&format!("baton add n3 --fence '{device}' --second-link {link} --yes"));
+    nodes.type_there("scp -p /root/.my.cnf n3: && baton switchover n3 --yes");
+    used.check_application("n3");
 }
 
 /// Part of `make bench`.
@@ -126,11 +126,16 @@ impl Used {
         }
     }
 
+    /// The lab's IPv6 network.
+    fn second_link(&self) -> String {
+        format!("fd00:{}::/64", self.nodes.net.replace('.', ":"))
+    }
+
     fn set_up(&self, setup: &str) {
         let nodes = &self.nodes;
+        nodes.sql("n1", "SET GLOBAL wait_timeout = 4242");
         let typed = setup.replace(" n1 n2 ", " N1 $NET.12 ");
-        let second_link = format!("fd00:{}::/64", nodes.net.replace('.', ":"));
-        let told = nodes.type_there(&format!("{typed} --second-link {second_link}"));
+        let told = nodes.type_there(&format!("{typed} --second-link {}", self.second_link()));
         eprintln!("{told}");
         let told = words(&told);
         for phrase in [
