@@ -61,7 +61,7 @@ pub(crate) fn printable(text: &str) -> String {
     text.replace(char::is_control, " ")
 }
 
-fn wrapped(first: &str, text: &str) -> String {
+pub(crate) fn wrapped(first: &str, text: &str) -> String {
     let text = printable(text);
     let indent = " ".repeat(first.chars().count());
     let mut lines = vec![String::new()];

@@ -51,7 +51,8 @@ fn print(promotion: &Promotion) {
     let from = promotion.from.as_ref().filter(|from| **from != promotion.to);
     let who = from.map_or(promotion.to.clone(), |from| format!("{from} -> {}", promotion.to));
     let title = format!("{}  {who}  ", clock::local(&promotion.at));
-    output::say_wrapped(&output::paint(Colour::Bold, &title), &all.join("; "));
+    let text = output::wrapped(&title, &all.join("; "));
+    output::say(&text.replacen(&title, &output::paint(Colour::Bold, &title), 1));
     for (millis, phase) in &promotion.phases {
         output::say(&format!("  {:>6}  {}", after(*millis), history::describe(phase)));
     }

@@ -253,7 +253,7 @@ pub(crate) fn handover(limit: Duration) -> Result<Health> {
 
 impl ClusterContext {
     /// Reads the status again once Pacemaker is idle. It records the reload after a parameter change as a start, so the primary
-    /// is listed as a replica until its next monitor.
+    /// is listed as a replica until its next monitor. After a clean-up, a server is listed as stopped until it has been probed.
     pub(crate) fn settle(&mut self) -> Result<()> {
         if self.cluster.is_err() {
             return Ok(());

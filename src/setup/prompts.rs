@@ -22,7 +22,7 @@ const VENDORS: [(&str, &str); 3] = [
     ("DigitalOcean", "backend=digitalocean token_file=FILE"),
     ("QEMU", "backend=libvirt libvirt_uri=qemu+ssh://root@HOST/system"),
 ];
-const BMC: &str = "backend=ipmi ip=BMC_ADDRESS cipher=17 username=USER password_file=FILE";
+const BMC: &str = "backend=ipmi ip=BMC_ADDRESS username=USER password_file=FILE";
 
 pub(super) fn initial_primary(conflict: &str, spec: &ClusterSpec) -> Result<Option<String>> {
     output::say_wrapped("", &format!("{conflict}."));

@@ -77,7 +77,11 @@ pub(super) struct Diagnosis {
 }
 
 pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options) -> Result<Health> {
-    let mut diagnosis = look(&context()?, options.here);
+    let mut first = context()?;
+    if !options.here {
+        first.settle()?;
+    }
+    let mut diagnosis = look(&first, options.here);
     if options.fix && mend(&context()?, &diagnosis, options.yes)? {
         diagnosis = look(&context()?, options.here);
     }

@@ -83,7 +83,7 @@ pub(crate) enum Reason {
     #[error("the replica cannot receive from its source: error {}: {}", .0.code, .0.text)]
     ReceiverFailed(ThreadError),
     #[error(
-        "the replica cannot apply a transaction: error {}: {}; baton repair fixes this or tells you how to",
+        "the replica cannot apply a transaction: error {}: {}; see baton repair",
         .0.code, .0.text
     )]
     ApplierFailed(ThreadError),
