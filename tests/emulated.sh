@@ -14,8 +14,7 @@ make_root() {
     mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io --skip=cleanup/apt \
         --aptopt='Acquire::Check-Valid-Until "false"' --include=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown \
         --customize-hook='copy-in vagrant/bare/packages.sh /root' \
-        --customize-hook="LAB_FLAVOUR=$flavour chroot \"\$1\" /root/packages.sh >/dev/null" \
-        --customize-hook='chroot "$1" apt-get install --yes --no-install-recommends --download-only sbd >/dev/null' \
+        --customize-hook="LAB_FLAVOUR=$flavour container= chroot \"\$1\" /root/packages.sh >/dev/null" \
         "$flavour" "$work/root"
     rm -f "$work/root/etc/hostname" "$work/root/etc/resolv.conf"
     printf '%s\n' '127.0.0.1 localhost' "$net".{'11 n1','12 n2','13 n3'} >"$work/root/etc/hosts"

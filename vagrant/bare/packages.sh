@@ -7,7 +7,7 @@ repository=/opt/baton-lab/repository
 # Most servers have Python, which takes longer to install than all that the cluster needs.
 installed=(systemd systemd-sysv dbus openssh-client openssh-server iproute2 procps python3 sudo logrotate needrestart tzdata
     apt-utils openssl)
-offered=(corosync pacemaker pacemaker-cli-utils crmsh nftables)
+offered=(corosync pacemaker pacemaker-cli-utils crmsh nftables sbd)
 case ${LAB_FLAVOUR:?is not set} in
     sid)
         server=(mysql-server mysql-server-core)
@@ -63,6 +63,7 @@ apt-get install --yes --no-install-recommends --download-only "${server[@]}" "${
 make_repository
 apt-get install --yes --no-install-recommends "${server[@]}"
 rm /usr/sbin/policy-rc.d
-adapt_systemd
+# The emulated machines of the tests are made by this script too.
+[[ -z ${container:-} ]] || adapt_systemd
 forget_identity
 allow_ssh
