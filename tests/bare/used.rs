@@ -190,7 +190,7 @@ impl Used {
         }
         let cut = "table ip cut { chain in { type filter hook input priority 0; udp dport 5405 drop; }; }";
         nodes.type_there(&format!("nft '{cut}'"));
-        nodes.until("n1", "corosync-cfgtool -n | grep 'LINK: 0.* disconnected'");
+        nodes.until("n1", "corosync-cfgtool -s | grep disconnected");
         nodes.wait_for_writes();
         nodes.type_there("crm_attribute --name probe --update 1 && ssh n2 baton status && nft delete table ip cut");
         assert_eq!(state(), before);
