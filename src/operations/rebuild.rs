@@ -93,7 +93,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
     }
     context.settle()?;
-    let told = match plan(context, options)? {
+    let told = match plan(context, options, options.from.as_deref())? {
         Answer::Yes(plan) => plan,
         Answer::No(reason) => return refuse(&reason),
     };
@@ -102,9 +102,9 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     if !confirm("Continue?", options.yes)? {
         return Ok(Health::Degraded);
     }
-    // It may have taken somebody long to answer.
+    // The confirmation may have taken long. The announced source stays, even if a better one has come up meanwhile.
     context.settle()?;
-    let plan = match plan(context, options)? {
+    let plan = match plan(context, options, Some(&told.from))? {
         Answer::Yes(plan) if plan.is_covered_by(&told) => plan,
         Answer::Yes(_) => {
             return refuse("The cluster state has changed in the meantime: check it and rerun the command.");
@@ -141,14 +141,14 @@ fn list_kept(context: &ClusterContext, node: &str) -> Result<()> {
 }
 
 /// Decides where the data come from, or why they cannot.
-fn plan(context: &ClusterContext, options: &Options) -> Result<Answer<Plan>> {
+fn plan(context: &ClusterContext, options: &Options, wanted_source: Option<&str>) -> Result<Answer<Plan>> {
     let node = options.node.as_str();
     let no = |reason: &str| Ok(Answer::No(reason.to_owned()));
     if context.primary().as_deref() == Some(node) {
         return no(&format!("{node} is primary: run `baton switchover` first."));
     }
     let overview = context.overview()?;
-    let from = match source(context, &overview, node, options.from.as_deref())? {
+    let from = match source(context, &overview, node, wanted_source)? {
         Answer::Yes(from) => from,
         Answer::No(reason) => return no(&format!("{reason}.")),
     };
