@@ -15,7 +15,8 @@ order db-ip6-after-promotion Optional: db-clone:promote db-ip6:start
 END
     crm_resource --wait --timeout 20"#;
 /// For the end of an act. Pacemaker stops what is no longer configured.
-pub(crate) const REMOVE: &str = "crm --force configure delete db-ip6-with-primary db-ip6-after-promotion db-ip6";
+pub(crate) const REMOVE: &str = r#"cibadmin --delete-all --force --xpath '//constraints/*[starts-with(@id, "db-ip6-")]' &&
+    cibadmin --delete --xpath '//primitive[@id="db-ip6"]'"#;
 
 /// Brings the address to the primary; returns it.
 pub(crate) fn bring(lab: &Lab) -> Result<String> {

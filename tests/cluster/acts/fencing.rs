@@ -45,8 +45,9 @@ const THREE_LEVELS: &str = "crm configure primitive wrong stonith:fence_baton \
     crm configure primitive silent stonith:fence_baton \
     params backend=docker docker_socket=/run/engine.sock pcmk_host_list='n1 n2 n3' power_timeout=2 login_timeout=1 && \
     crm configure fencing_topology pattern:n[123] wrong silent fence && (crm_resource --wait --timeout 15 || true)";
+/// Not with crmsh, which refuses while the fenced node's return makes Pacemaker elect a DC.
 const ONE_DEVICE: &str = "cibadmin --delete-all --force --xpath //fencing-topology && \
-    crm --force configure delete wrong silent && (crm_resource --wait --timeout 15 || true)";
+    cibadmin --delete-all --force --xpath '//primitive[@id=\"wrong\" or @id=\"silent\"]' && (crm_resource --wait --timeout 15 || true)";
 
 const LATE_DEVICE: &str = "stonith_admin --cleanup --history {primary} && \
     crm_resource --resource fence --set-parameter docker_socket --parameter-value /run/engine.sock && \
@@ -62,7 +63,7 @@ const NO_DELAYS: &str = "crm_resource --resource fence --delete-parameter pcmk_d
 
 const ONLY_THE_PRIMARY: &str = "crm configure location fence-not-replica fence -inf: {replica} && \
     crm configure location fence-not-sibling fence -inf: {sibling} && (crm_resource --wait --timeout 15 || true)";
-const EVERYBODY: &str = "crm --force configure delete fence-not-replica fence-not-sibling";
+const EVERYBODY: &str = r#"cibadmin --delete-all --force --xpath '//rsc_location[starts-with(@id, "fence-not-")]'"#;
 
 /// Both wait for the same moment of their common clock.
 const SHOOT_REPLICA: &str = "(sleep $(date +%s.%N | awk '{ print 10 - $1 % 10 }'); \
