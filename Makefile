@@ -55,7 +55,7 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	LAB_FLAVOUR=sid cargo test --quiet --test cluster -- --repeat 9 switchover-one-way
 	cargo test --quiet --release --test comparison -- --nocapture
 	cargo test --quiet --release --test server --test replication --test netns --test fence cost -- --ignored --nocapture --test-threads 1
-	cargo test --quiet --test bare cost -- --ignored --nocapture
+	cargo test --quiet --test bare cost -- --ignored --nocapture --test-threads 1
 	tests/rebuild-speed
 	tests/bench/run
 

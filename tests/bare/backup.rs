@@ -130,6 +130,8 @@ pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
     let table = "CREATE DATABASE compared; USE compared; CREATE TABLE equal (id INT PRIMARY KEY, v INT);
         CREATE TABLE drifted LIKE equal; INSERT INTO equal VALUES (1, 1); INSERT INTO drifted VALUES (1, 1)";
     sql(nodes, "n1", client, table);
+    // The tool cannot split a table without a key, and refuses one that it considers too large.
+    sql(nodes, "n1", client, "TRUNCATE TABLE shop.log");
     shell(nodes, "n1", &account.replace("mariadb", client));
     await_replica(nodes, client);
     // MySQL's super_read_only stops even root.

@@ -74,17 +74,25 @@ fn back_up_and_add_a_node(flavour: &str, client: &'static str) {
 /// Part of `make bench`.
 #[test]
 #[ignore = "a measurement"]
-fn the_cost_of_setup_grows_at_most_linearly_with_the_tables() {
-    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
-        let [few, many] = [TABLES, 10 * TABLES].map(|tables| {
-            let used = Used::start_on(Nodes::start(2, flavour), client, tables);
-            let began = Instant::now();
-            used.nodes.type_there(&used.nodes.setup(2));
-            began.elapsed()
-        });
-        eprintln!("{client}: {few:.0?} with {TABLES} tables, {many:.0?} with ten times as many");
-        assert!(many <= 10 * few);
-    }
+fn the_cost_of_setup_grows_at_most_linearly_on_mariadb() {
+    compare_table_counts("trixie", "mariadb");
+}
+
+#[test]
+#[ignore = "a measurement"]
+fn the_cost_of_setup_grows_at_most_linearly_on_mysql() {
+    compare_table_counts("sid", "mysql");
+}
+
+fn compare_table_counts(flavour: &str, client: &'static str) {
+    let [few, many] = [TABLES, 10 * TABLES].map(|tables| {
+        let used = Used::start_on(Nodes::start(2, flavour), client, tables);
+        let began = Instant::now();
+        used.nodes.type_there(&used.nodes.setup(2));
+        eprintln!("{client}: setup with {tables} tables took {:.0?}", began.elapsed());
+        began.elapsed()
+    });
+    assert!(many <= 10 * few);
 }
 
 impl Used {
@@ -178,8 +186,9 @@ impl Used {
     /// The production profile rides out a snapshot of a virtual machine, and the second link the loss of the first.
     fn check_stalls(&self) {
         let nodes = &self.nodes;
-        let state =
-            || nodes.type_there("baton history 99 --json; stonith_admin --history '*'; ssh n2 pgrep -x mariadbd");
+        // The phases of the latest move are added to the history a few seconds later.
+        let look = "baton history 99 --json | grep epoch; stonith_admin --history '*'; ssh n2 pgrep -x mariadbd";
+        let state = || nodes.type_there(look);
         let before = state();
         for (begin, end) in [("freeze", "thaw"), ("pause", "unpause")] {
             nodes.lab(&[begin, "n1"]);
