@@ -9,12 +9,20 @@ use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
 const ERRANT_ROWS: Words = both("SELECT COUNT(*) FROM app.writes WHERE writer = 4000000000");
 
+/// Until its first monitor after catching up, a former primary takes a local write for one of its old transactions.
+pub(super) const REPLICA_HAS_REJOINED: crate::script::Step = Expect(Prints(
+    Replica,
+    "cat /var/lib/baton/db/record.json",
+    &[both(r#""dropped_tail":false"#)],
+));
+
 pub(super) const ACTS: &[Act] = &[
     Act {
         name: "errant-transaction",
         story: "somebody writes on a replica, which nobody can promote then; and the primary's server is killed",
         bound: 5,
         script: &[
+            REPLICA_HAS_REJOINED,
             Sql(Replica, ERRANT_TRANSACTION),
             Expect(Says(Replica, both("does not have"))),
             Expect(Prints(

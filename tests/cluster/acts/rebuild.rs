@@ -94,6 +94,7 @@ pub(super) const ACTS: &[Act] = &[
         bound: 3,
         script: &[
             FORGET_OLD,
+            super::errant::REPLICA_HAS_REJOINED,
             Cluster("crm_resource --resource db --set-parameter on_divergence --parameter-value rebuild"),
             Sql(Replica, ERRANT_TRANSACTION),
             Expect(Prints(
