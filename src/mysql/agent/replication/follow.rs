@@ -145,7 +145,7 @@ fn adopt_backup_position(resource: &Resource<'_>, record: &Record, server: Serve
     let Some(note) = resource.server.backup_note()? else {
         return Ok(server);
     };
-    // A server without application schemas is either the copy of another such server, or was initialized anew.
+    // A server without application schemas is either the copy of another such server, or was reinitialized.
     let is_copy = server.has_data || note.came_with_data;
     if !is_copy || !record.is_new() || server.gtids.covers(&note.position) {
         return Ok(server);
