@@ -53,6 +53,7 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	$(MAKE) --no-print-directory packages
 	cargo test --quiet --test cluster -- --repeat 5 server-killed power-off switchover server-frozen
 	LAB_FLAVOUR=sid cargo test --quiet --test cluster -- --repeat 9 switchover-one-way
+	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || exit; done
 	cargo test --quiet --release --test comparison -- --nocapture
 	cargo test --quiet --release --test server --test replication --test netns --test fence cost -- --ignored --nocapture --test-threads 1
 	cargo test --quiet --test bare cost -- --ignored --nocapture --test-threads 1

@@ -12,12 +12,21 @@ use crate::error::{Error, Result};
 const DOES_NOT_EXIST: &str = "attribute does not exist";
 /// What Pacemaker 2.1.2 says of an attribute whose nodes have all left.
 const NO_VALUES: &str = "no host values";
+/// The score of a node that must not be promoted.
+const NEVER: &str = "-INFINITY";
 
 impl Cluster {
     /// How much this node wants to be promoted; none: it must not be, whoever prefers it. Returns whether Pacemaker was told.
     pub(crate) fn set_score(&self, score: Option<u32>) -> Result<bool> {
-        let score = score.map_or("-INFINITY".to_owned(), |score| score.to_string());
+        let score = score.map_or(NEVER.to_owned(), |score| score.to_string());
         self.publish(&self.score(), Some(&score), &[])
+    }
+
+    /// Withdraws the score from outside an action. The next monitor then publishes its own finding, whatever that is.
+    pub(crate) fn report_crash(&self) -> Result<()> {
+        let written = self.write(&self.score(), Some(NEVER), &[]);
+        // Afterwards: a monitor that has just seen the server alive would otherwise publish its score again.
+        written.and(Published::load(&self.resource).forget(&self.score()))
     }
 
     /// For a node without a server.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::xml::Element;
 use super::{PROPERTY_SET, Tools};
 use crate::error::{Error, Result};
-use crate::ocf::env::{Context, Env};
+use crate::ocf::env::{Context, Env, is_true};
 use crate::ocf::params::Param;
 use crate::sys::files;
 
@@ -143,6 +143,28 @@ impl Configuration {
             .collect()
     }
 
+    /// Whether the resource exists, and nothing may put it in maintenance or leave it unmanaged on this node. Rules are not
+    /// evaluated: a setting counts even if a rule or a more specific setting overrides it.
+    pub(crate) fn manages(&self, resource: &str, node: &str) -> bool {
+        let children = |section| self.section(section).map_or(&[][..], |section| &section.children);
+        let is_resource = |primitive: &&Element| primitive.text("id") == resource;
+        let contains_resource = |top: &&Element| top.all("primitive").iter().any(is_resource);
+        let Some(top) = children("resources").iter().find(contains_resource) else {
+            return false;
+        };
+        let mut scopes = vec![top];
+        scopes.extend(children("resources").iter().filter(|it| it.name == "template"));
+        scopes.extend(children("nodes").iter().filter(|it| it.text("uname") == node));
+        scopes.extend(children("crm_config"));
+        scopes.extend(children("rsc_defaults"));
+        let suspends = |pair: &Element| match pair.text("name") {
+            "maintenance-mode" | "maintenance" => is_true(pair.text("value")),
+            "is-managed" => !is_true(pair.text("value")),
+            _ => false,
+        };
+        !scopes.iter().flat_map(|scope| scope.all("nvpair")).any(suspends)
+    }
+
     pub(crate) fn constraints(&self) -> &[Constraint] {
         self.section("constraints").map_or(&[], |section| &section.children)
     }
@@ -241,6 +263,27 @@ mod tests {
             (fence.agent.as_str(), fence.top.as_str()),
             ("stonith:fence_baton", "fence")
         );
+    }
+
+    #[test]
+    fn maintenance_at_any_level_leaves_a_resource_unmanaged() {
+        let manages = |place: &str, name: &str, value: &str| {
+            assert!(CIB.contains(place), "{place}");
+            let pair = format!("<meta_attributes><nvpair name='{name}' value='{value}'/></meta_attributes>");
+            let cib = CIB.replace(place, &format!("{pair}{place}"));
+            let cib = cib.replace(r#"uname="n1"/>"#, r#"uname="n1">"#);
+            let cib = cib.replace(r#"<node id="2" uname="n2"/>"#, r#"</node><node id="2" uname="n2"/>"#);
+            let configuration = Configuration::parse(&cib, "").unwrap();
+            ["n1", "n2"].map(|node| configuration.manages("db", node))
+        };
+        assert_eq!(manages("</crm_config>", "maintenance-mode", "false"), [true, true]);
+        assert_eq!(manages("</crm_config>", "maintenance-mode", "true"), [false, false]);
+        assert_eq!(manages(r#"<node id="2""#, "maintenance", "on"), [false, true]);
+        assert_eq!(manages("</clone>", "maintenance", "true"), [false, false]);
+        assert_eq!(manages("</primitive>", "is-managed", "false"), [false, false]);
+        assert_eq!(manages("</template>", "is-managed", "false"), [false, false]);
+        assert_eq!(manages("</resources>", "is-managed", "false"), [true, true]);
+        assert!(!Configuration::parse(CIB, "").unwrap().manages("removed", "n1"));
     }
 
     #[test]

@@ -14,6 +14,7 @@ mod tools;
 pub(crate) mod votes;
 pub(crate) mod xml;
 
+pub(crate) use published::attribute_daemon;
 pub(crate) use status::Running;
 pub(crate) use tools::Tools;
 

@@ -19,6 +19,10 @@ const DAEMON: &str = "pacemaker-attrd";
 /// A file of any other format is discarded.
 const FORMAT: u64 = 2;
 
+pub(crate) fn attribute_daemon() -> Option<Process> {
+    process::named(DAEMON)
+}
+
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Contents {
     format: u64,
@@ -39,7 +43,7 @@ impl Published {
         if contents.format != FORMAT || !contents.daemon.as_ref().is_some_and(Process::is_alive) {
             contents = Contents {
                 format: FORMAT,
-                daemon: process::named(DAEMON),
+                daemon: attribute_daemon(),
                 ..Contents::default()
             };
         }

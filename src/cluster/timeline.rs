@@ -49,6 +49,11 @@ const RULES: &[Rule] = &[
         "the server is gone",
     ),
     rule(
+        &["baton-mysql({db})", "crash watcher: ", "promotion score is withdrawn"],
+        "noticed",
+        "the crash watcher reports that the server is gone",
+    ),
+    rule(
         &["Setting master-{db}[{node}", "-> -INFINITY | from "],
         "noticed",
         WITHDRAWN,

@@ -1,30 +1,18 @@
 //! How long a failover would take now, and what a replica with a backlog is doing, in words.
 
-use crate::context::{ClusterContext, PROMOTED};
 use crate::mysql::admin::overview::{Backlog, LongTransaction};
-use crate::ocf::params::parse_time;
 
-/// From a failed monitor to the first write on the successor, if it has no backlog: docs/performance.md.
-const PROMOTION_SECONDS: u64 = 1;
+/// From a crash, which the watcher reports at once, to the first write on a successor without a backlog. Rounded up from
+/// docs/performance.md.
+const FAILOVER_SECONDS: u64 = 1;
 
 /// Seconds without writes if the primary's server crashed now; none if the backlog's duration is unknown.
-pub(crate) fn failover_seconds(context: &ClusterContext, backlog: Option<&Backlog>) -> Option<u64> {
+pub(crate) fn failover_seconds(backlog: Option<&Backlog>) -> Option<u64> {
     let drain = match backlog {
         Some(backlog) => backlog.seconds_left?,
         None => 0,
     };
-    Some(detection_seconds(context) + PROMOTION_SECONDS + drain)
-}
-
-/// The interval of the primary's monitor.
-fn detection_seconds(context: &ClusterContext) -> u64 {
-    for operation in &context.resource.operations {
-        let text = |name: &str| operation.get(name).map_or("", String::as_str);
-        if text("name") == "monitor" && PROMOTED.contains(&text("role")) {
-            return parse_time(text("interval")).unwrap_or_default().as_secs();
-        }
-    }
-    0
+    Some(FAILOVER_SECONDS + drain)
 }
 
 pub(crate) fn estimate(seconds: Option<u64>) -> String {

@@ -105,7 +105,7 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
     if service.is_writable()
         && let Some(successor) = failover.successors.first().and_then(|node| overview.member(node))
     {
-        failover_seconds = backlog::failover_seconds(context, successor.backlog.as_ref());
+        failover_seconds = backlog::failover_seconds(successor.backlog.as_ref());
     }
     let row = |node: &String| row(context, overview, node, primary.as_deref());
     Summary {

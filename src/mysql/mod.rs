@@ -27,7 +27,7 @@ use crate::ocf::env::Context;
 use crate::ocf::params::Strictness;
 use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use agent::host::{self, Host};
-use agent::{actions, readings, upgrade};
+use agent::{actions, readings, upgrade, watcher};
 use config::Config;
 use state::{FailedAction, Role};
 
@@ -53,6 +53,7 @@ pub(crate) const AGENT: Agent = Agent {
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     match arguments.first() {
         Some(word) if word == upgrade::ACTION => upgrade::main(),
+        Some(word) if word == watcher::ACTION => watcher::main(arguments),
         Some(word) if word == readings::ACTION => readings::main(arguments.get(1)),
         Some(_) | None => reseed::main(arguments).unwrap_or_else(|| ocf::serve(&AGENT, arguments)),
     }
@@ -141,6 +142,7 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
     // A failure must be reported without delay.
     let works = |outcome: &Outcome| matches!(outcome.code, OcfCode::Success | OcfCode::RunningPromoted);
     if !context.probe && outcome.as_ref().is_ok_and(works) {
+        best_effort("start the crash watcher", watcher::ensure(context, config));
         best_effort("reopen rotated logs", server::rotation::reopen_rotated_logs(config));
     }
     if let Err(error) = host.rebuild_unasked() {

@@ -158,6 +158,11 @@ impl Context {
         ))
     }
 
+    /// Whether this is the monitor of an instance that Pacemaker does not consider promoted.
+    pub(crate) fn expects_unpromoted(&self) -> bool {
+        self.env.meta("op_target_rc") == Some("0")
+    }
+
     pub(crate) fn sbin_dir(&self) -> &str {
         self.env.sbin_dir()
     }

@@ -3,6 +3,7 @@
 pub(crate) mod clock;
 pub(crate) mod command;
 pub(crate) mod deadline;
+pub(crate) mod exit;
 pub(crate) mod files;
 mod greeting;
 pub(crate) mod http;

@@ -153,6 +153,25 @@ impl Process {
     }
 }
 
+/// A POSIX write lock on a whole file.
+const WRITE_LOCK: libc::flock = libc::flock {
+    l_type: libc::F_WRLCK as i16,
+    l_whence: libc::SEEK_SET as i16,
+    l_start: 0,
+    l_len: 0,
+    l_pid: 0,
+};
+
+/// Makes this process the [`lock_holder`] while the file is open; none when another process is.
+pub(crate) fn try_hold_lock(path: &Path) -> Result<Option<std::fs::File>> {
+    let file = files::open_lock(path)?;
+    match fcntl(&file, FcntlArg::F_SETLK(&WRITE_LOCK)) {
+        Ok(_) => Ok(Some(file)),
+        Err(nix::errno::Errno::EAGAIN | nix::errno::Errno::EACCES) => Ok(None),
+        Err(errno) => Err(Error::file("cannot lock", path, errno.into())),
+    }
+}
+
 /// The process that holds a POSIX write lock on the file; none when the file is not locked or does not exist.
 ///
 /// # Errors
@@ -165,13 +184,7 @@ pub(crate) fn lock_holder(path: &Path) -> Result<Option<Process>> {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(Error::file("cannot inspect the lock of", path, error)),
     };
-    let mut lock = libc::flock {
-        l_type: libc::F_WRLCK as i16,
-        l_whence: libc::SEEK_SET as i16,
-        l_start: 0,
-        l_len: 0,
-        l_pid: 0,
-    };
+    let mut lock = WRITE_LOCK;
     fcntl(&file, FcntlArg::F_GETLK(&mut lock))
         .map_err(|errno| Error::file("cannot query the lock of", path, errno.into()))?;
     if lock.l_type == libc::F_UNLCK as i16 {

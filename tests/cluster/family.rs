@@ -100,7 +100,14 @@ pub(crate) const RESTART_OPEN: Words = Words {
     mysql: "pkill -STOP pacemaker-execd; pkill -KILL --exact mysqld; (setsid mysqld --user=mysql >/dev/null 2>&1 &); \
             until mysql --execute 'DO 1' 2>/dev/null; do sleep 0.1; done; pkill -CONT pacemaker-execd",
 };
-/// The same, closed; MariaDB's drops what no replica confirmed, and may drop the last thing that one did.
+/// A server that was killed is started again, as its configuration says.
+pub(crate) const RESTART_WRITABLE: Words = Words {
+    mariadb: "pidwait --exact mariadbd; setsid --fork mariadbd --user=mysql >/dev/null 2>&1; \
+              until mariadb --execute 'DO 1' 2>/dev/null; do sleep 0.1; done",
+    mysql: "pidwait --exact mysqld; setsid --fork mysqld --user=mysql >/dev/null 2>&1; \
+            until mysql --execute 'DO 1' 2>/dev/null; do sleep 0.1; done",
+};
+/// Like `RESTART_OPEN`, closed; MariaDB's drops what no replica confirmed, and may drop the last thing that one did.
 pub(crate) const RESTART_CLOSED: Words = Words {
     mariadb: "pkill -STOP pacemaker-execd; pkill -KILL --exact mariadbd; (setsid mariadbd --user=mysql --read-only \
               --init-rpl-role=SLAVE >/dev/null 2>&1 &); \

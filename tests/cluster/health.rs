@@ -94,7 +94,7 @@ fn require_following(family: Family, node: Node, connection: &mut Conn, primary:
     Ok(())
 }
 
-fn behind_address(lab: &Lab) -> Result<Node> {
+pub(crate) fn behind_address(lab: &Lab) -> Result<Node> {
     let problem = |error: mysql::Error| format!("the address does not answer: {error}");
     let limit = std::time::Duration::from_secs(1);
     let mut connection = sql::connect(&lab.floating_address(), &Account::app(), limit).map_err(problem)?;

@@ -123,15 +123,22 @@ impl Lab {
         })
     }
 
-    /// Another one beside it, with a name and a network of its own, in every setting that it may have.
-    pub(crate) fn everywhere(&self, number: u8) -> Vec<Lab> {
+    /// Another one beside it, with a name and a network of its own.
+    pub(crate) fn beside(&self, number: u8) -> Lab {
         let (most, last) = self.network.rsplit_once('.').unwrap_or((&self.network, "0"));
         let last = last.parse().unwrap_or(0_u8).wrapping_add(number);
-        let lab = |setting| Lab {
-            root: self.root.clone(),
+        Lab {
             name: format!("{}-{number}", self.name),
-            setting,
             network: format!("{most}.{last}"),
+            ..self.clone()
+        }
+    }
+
+    /// The same, in every setting that it may have.
+    pub(crate) fn everywhere(&self, number: u8) -> Vec<Lab> {
+        let lab = |setting| Lab {
+            setting,
+            ..self.beside(number)
         };
         Setting::ALL.map(lab).to_vec()
     }
@@ -164,29 +171,41 @@ impl Lab {
 
     /// A new lab with the staged build and the example's configuration. A former one is removed.
     pub(crate) fn up(&self, screen: &Screen) -> Result<()> {
+        self.boot(screen)?;
+        screen.step("loading the configuration");
+        self.load()
+    }
+
+    /// The same without any resources.
+    pub(crate) fn boot(&self, screen: &Screen) -> Result<()> {
         let stage = self.root.join("stage");
         if !stage.join("usr/sbin/baton").exists() {
             return Err(format!("nothing is staged in {}: run `make stage`", stage.display()));
         }
         self.down()?;
-        self.watch(screen, &["up", "--stage", &stage.display().to_string()])?;
-        screen.step("loading the configuration");
-        self.load()
+        self.watch(screen, &["up", "--stage", &stage.display().to_string()])
     }
 
     /// The example's configuration takes the place of the one that is there.
     pub(crate) fn load(&self) -> Result<()> {
-        let configuration = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
+        self.load_configuration(&self.example()?)
+    }
+
+    pub(crate) fn load_configuration(&self, text: &str) -> Result<()> {
+        let file = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
+        std::fs::write(file.path(), text).map_err(|error| error.to_string())?;
+        self.command(&["load", &file.path().display().to_string()]).map(drop)
+    }
+
+    /// The example's configuration for this lab, in crmsh's syntax.
+    pub(crate) fn example(&self) -> Result<String> {
         let (example, plugs) = if self.setting.nodes == 2 {
             Lab::OF_TWO
         } else {
             Lab::OF_MORE
         };
         let example = std::fs::read_to_string(self.root.join(example)).map_err(|error| error.to_string())?;
-        let local = self.localise(&example, plugs);
-        std::fs::write(configuration.path(), local).map_err(|error| error.to_string())?;
-        self.command(&["load", &configuration.path().display().to_string()])
-            .map(drop)
+        Ok(self.localise(&example, plugs))
     }
 
     /// The example is written for the default lab.
@@ -222,8 +241,12 @@ impl Lab {
         self.root.join("target/cluster-logs").join(name)
     }
 
+    pub(crate) fn inside(&self, node: Node) -> Result<Inside> {
+        Inside::of(&self.name, node).ok_or_else(|| format!("{node} does not run"))
+    }
+
     pub(crate) fn exec(&self, node: Node, command: &[&str]) -> Result<String> {
-        let inside = Inside::of(&self.name, node).ok_or_else(|| format!("{node} does not run"))?;
+        let inside = self.inside(node)?;
         // `baton restart` restarts every server before it ends, and the machine may be busy.
         let mut enter = program("nsenter", 600);
         enter.args(["--target", &inside.process, "--all"]).args(command);

@@ -6,3 +6,4 @@ pub(super) mod readings;
 pub(super) mod replication;
 pub(super) mod resource;
 pub(super) mod upgrade;
+pub(super) mod watcher;

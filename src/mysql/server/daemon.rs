@@ -17,7 +17,7 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Uid, setgid, setgroups, setsid, setuid};
 
-use super::plugins;
+use super::{plugins, watched};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::config::configured::Configured;
@@ -317,6 +317,7 @@ fn server_of(datadir: &Path) -> Result<Option<Process>> {
 /// Ends the server with SIGTERM, or with SIGKILL when the deadline is near or the process is frozen. When this returns, the
 /// process is gone and no other owns the data directory.
 pub(crate) fn stop(datadir: &Path, deadline: Deadline) -> Result<()> {
+    watched::dismiss(datadir);
     let patience = deadline.keeping(DEATH);
     // One that waited for the data has them as soon as the first has ended.
     while let Some(server) = server_of(datadir)? {
@@ -354,6 +355,7 @@ fn await_service(server: &Process, patience: Deadline) {
 /// # Errors
 /// When the kernel cannot end the process because its disk does not answer. Only fencing helps then.
 pub(crate) fn kill(datadir: &Path, deadline: Deadline) -> Result<()> {
+    watched::dismiss(datadir);
     while let Some(server) = server_of(datadir)? {
         kill_one(datadir, &server, deadline)?;
     }

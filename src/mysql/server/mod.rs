@@ -21,3 +21,4 @@ pub(super) mod stop_replication;
 pub(crate) mod tables;
 pub(super) mod unit;
 mod unit_text;
+pub(super) mod watched;

@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::mysql::state::Liveness;
 use crate::sys::files::{self, Lock, RUN_DIRECTORY};
 
-fn file(datadir: &Path, suffix: &str) -> PathBuf {
+pub(super) fn file(datadir: &Path, suffix: &str) -> PathBuf {
     let datadir = datadir.canonicalize().unwrap_or_else(|_| datadir.to_owned());
     let name = datadir.display().to_string().replace('/', "!");
     Path::new(RUN_DIRECTORY).join(format!("datadir{name}.{suffix}"))

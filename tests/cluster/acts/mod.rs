@@ -33,6 +33,7 @@ mod status;
 mod tls;
 mod upgrade;
 mod voter;
+mod watcher;
 
 use std::time::Duration;
 
@@ -94,6 +95,7 @@ pub(crate) enum Occasion {
 
 const TOPICS: &[&[Act]] = &[
     crash::ACTS,
+    watcher::ACTS,
     daemons::ACTS,
     demotion::ACTS,
     operated::ACTS,
@@ -142,6 +144,9 @@ pub(crate) const DEMO: [&str; 4] = ["server-killed", "power-off", "switchover", 
 /// Close variants of acts that every run plays, or of the shutdowns and reboots in tests/bare.
 const VARIANTS: &[&str] = &[
     "two-servers-killed-without-writes",
+    "watcher-killed",
+    "watcher-in-maintenance",
+    "watcher-through-upgrade",
     "switchover-one-way",
     "cluster-shut-down-primary-stays-away",
     "only-backlog-is-complete",

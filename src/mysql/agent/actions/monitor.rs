@@ -305,6 +305,7 @@ fn publish(resource: &Resource<'_>, verdict: Verdict) -> Outcome {
 
 /// For the score alone, Pacemaker promotes another node, and kills the monitor of this primary before it demotes it. If it
 /// heard the monitor's outcome meanwhile, it would begin anew, sometimes after a second of sleep (`do_pe_invoke_callback`).
+/// The same holds if the crash watcher has just withdrawn the score.
 fn withdraw_score(resource: &Resource<'_>, reason: Option<&Reason>) -> Result<()> {
     if !resource.cluster.set_score(None)? {
         return Ok(());
@@ -312,8 +313,8 @@ fn withdraw_score(resource: &Resource<'_>, reason: Option<&Reason>) -> Result<()
     let reason = reason.map_or_else(|| "the server is gone".to_owned(), Reason::to_string);
     log::warning(&format!("{reason}: this node's promotion score is withdrawn"));
     match resource.store.record()?.role {
-        Role::Primary => resource.store.pause(SUCCESSION),
-        Role::Replica => Ok(()),
+        Role::Primary if !resource.context.expects_unpromoted() => resource.store.pause(SUCCESSION),
+        Role::Primary | Role::Replica => Ok(()),
     }
 }
 

@@ -1,0 +1,105 @@
+//! The crash watcher: a process that sleeps until the server exits, and then withdraws this node's promotion score.
+//!
+//! The next monitor would do the same, so the watcher only saves the wait for it. It never talks to a server and never changes a
+//! role. It ends with the server or with Pacemaker, and `daemon::stop` and `daemon::kill` end it before they end the server.
+
+use std::fs::File;
+use std::process::ExitCode;
+
+use crate::cluster::configuration::Configuration;
+use crate::cluster::{Cluster, attribute_daemon};
+use crate::error::{Error, Result};
+use crate::mysql::config::{Config, PARAMS};
+use crate::mysql::server::{daemon, outdated, watched};
+use crate::mysql::state::Liveness;
+use crate::ocf::env::{Context, Env};
+use crate::ocf::log;
+use crate::sys::command;
+use crate::sys::exit::Exit;
+use crate::sys::process::Process;
+
+/// The hidden action under which this binary runs as the watcher.
+pub(crate) const ACTION: &str = "watch";
+const APPLET: &str = "mysql";
+
+/// Called by each monitor that finds the server working. Starts a missing watcher, and ends an outdated one, which the next
+/// monitor replaces.
+pub(crate) fn ensure(context: &Context, config: &Config) -> Result<()> {
+    if !context.promotable || !log::for_pacemaker() {
+        return Ok(());
+    }
+    let Liveness::Running(server) = daemon::find(&config.datadir)? else {
+        return Ok(());
+    };
+    if let Some(watcher) = watched::watcher(&config.datadir)? {
+        if !watcher.was_given(&label(&server)) || outdated::replaced_binary(&watcher).is_some() {
+            watched::dismiss(&config.datadir);
+        }
+        return Ok(());
+    }
+    // Where a watcher cannot work, every monitor would otherwise start one.
+    exits(&server)?;
+    let nowhere = File::options().write(true).open("/dev/null");
+    let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
+    let arguments = [APPLET.to_owned(), ACTION.to_owned(), label(&server)];
+    command::respawn("baton", &arguments, nowhere.into())
+}
+
+/// The argument that says which server a watcher belongs to.
+fn label(server: &Process) -> String {
+    format!("--pid={}", server.pid)
+}
+
+/// The exits of the server and of Pacemaker.
+fn exits(server: &Process) -> Result<(Exit, Exit)> {
+    let pacemaker = attribute_daemon();
+    let pacemaker = pacemaker.ok_or_else(|| Error::State("pacemaker-attrd is not running on this node".to_owned()))?;
+    Ok((Exit::of(server)?, Exit::of(&pacemaker)?))
+}
+
+/// The watcher, in the environment of the monitor that started it.
+pub(crate) fn main(arguments: &[String]) -> ExitCode {
+    match watch(&Env::from_process(), arguments) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            log::open(&Env::from_process(), APPLET);
+            log::warning(&format!("crash watcher: {error}; the monitor still detects a crash"));
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn watch(env: &Env, arguments: &[String]) -> Result<()> {
+    // Pacemaker kills the whole process group of an action that it cancels.
+    nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
+    nix::sys::prctl::set_name(c"baton-watcher").map_err(|errno| Error::os("naming the process", errno))?;
+    let datadir = Config::from(&Context::new(env.clone(), PARAMS)?)?.datadir;
+    let Some(_lock) = watched::claim(&datadir)? else {
+        return Ok(());
+    };
+    let server = match daemon::find(&datadir)? {
+        Liveness::Running(server) if arguments.contains(&label(&server)) => server,
+        Liveness::Running(_) | Liveness::Absent => return Ok(()),
+    };
+    let (server_exit, pacemaker_exit) = exits(&server)?;
+    if !server_exit.comes_before(&pacemaker_exit)? {
+        return Ok(());
+    }
+    // Only now: the log may have been rotated meanwhile, and the context's deadline starts here.
+    log::open(env, APPLET);
+    report(&Context::new(env.clone(), PARAMS)?, &server)
+}
+
+fn report(context: &Context, server: &Process) -> Result<()> {
+    let cluster = Cluster::open(context)?;
+    let event = format!("crash watcher: server process {} has exited", server.pid);
+    // An administrator may restart the server during maintenance. Without a score, it would be demoted afterwards. The file is
+    // read because a query would take longer than the report.
+    if !Configuration::on_disk()?.manages(&context.instance, &cluster.node) {
+        log::info(&format!("{event} while Pacemaker does not manage it: not reported"));
+        return Ok(());
+    }
+    cluster.report_crash()?;
+    log::warning(&format!("{event}: this node's promotion score is withdrawn"));
+    Ok(())
+}

@@ -1,0 +1,139 @@
+//! Compares the failover and the switchover of baton with those of other resource agents, and with Pacemaker's floor. Also
+//! measures the crash watcher. Fails if a target is missed. docs/performance.md describes the method.
+//!
+//! Needs root, a staged release build and an otherwise idle machine. `LAB_FLAVOUR` selects the server, `LAB_SIZE` the number of nodes.
+
+#![allow(dead_code, reason = "this program uses only a part of the cluster tests' modules")]
+
+#[allow(unused_macros, unused_imports, reason = "the same")]
+#[path = "../../cluster/family.rs"]
+mod family;
+#[path = "../../cluster/health.rs"]
+mod health;
+#[path = "../../cluster/inside.rs"]
+mod inside;
+#[path = "../../cluster/lab.rs"]
+mod lab;
+#[path = "../../../src/cluster/timeline.rs"]
+mod marks;
+#[path = "../../cluster/screen.rs"]
+mod screen;
+#[path = "../../cluster/setting.rs"]
+mod setting;
+#[path = "../../cluster/sql.rs"]
+mod sql;
+#[path = "../../cluster/timeline.rs"]
+mod timeline;
+#[path = "../../cluster/writer.rs"]
+mod writer;
+
+mod processes;
+mod report;
+mod system;
+mod trial;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use lab::{Lab, Result};
+use report::Results;
+use screen::Screen;
+use system::{Agent, System};
+use trial::Event;
+
+const USAGE: &str = "usage: failover [--rounds N] [--timeline] [--without-heartbeat]";
+/// The heartbeat agents take much longer to recover, and no target depends on them: they run in every third round.
+const HEARTBEAT_EVERY: usize = 3;
+/// The interval of the primary's monitor. The rounds spread their faults evenly over it.
+const MONITOR: Duration = Duration::from_secs(1);
+
+struct Options {
+    rounds: u32,
+    /// Print the phases of each of baton's runs.
+    timeline: bool,
+    agents: Vec<Agent>,
+}
+
+fn options() -> Result<Options> {
+    let mut options = Options {
+        rounds: 7,
+        timeline: false,
+        agents: Agent::ALL.to_vec(),
+    };
+    let mut words = std::env::args().skip(1);
+    while let Some(word) = words.next() {
+        match word.as_str() {
+            "--rounds" => {
+                let rounds = words.next().and_then(|text| text.parse().ok());
+                options.rounds = rounds.filter(|it| *it > 0).ok_or("--rounds needs a positive number")?;
+            }
+            "--timeline" => options.timeline = true,
+            "--without-heartbeat" => options.agents.retain(|agent| !agent.is_heartbeat()),
+            // Cargo passes these.
+            "--bench" | "--quiet" => {}
+            _ => return Err(format!("unknown argument {word}\n{USAGE}")),
+        }
+    }
+    Ok(options)
+}
+
+fn main() -> ExitCode {
+    let screen = Screen::new(false);
+    match options().and_then(|options| run(&screen, &options)) {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(problem) => {
+            screen.say(&problem);
+            ExitCode::from(2)
+        }
+    }
+}
+
+/// Returns whether all targets are met.
+fn run(screen: &Screen, options: &Options) -> Result<bool> {
+    let base = Lab::from_environment()?;
+    let mut systems = Vec::new();
+    for (number, agent) in (1..).zip(&options.agents) {
+        systems.push(System::new(*agent, base.beside(number)));
+    }
+    let results = measure(screen, options, &mut systems);
+    if !lab::wants_to_keep() {
+        for system in &systems {
+            system.lab.down()?;
+        }
+    }
+    Ok(results?.print(screen, base.setting()))
+}
+
+/// The systems take turns, so that a machine whose speed drifts affects all of them alike.
+fn measure(screen: &Screen, options: &Options, systems: &mut [System]) -> Result<Results> {
+    let mut results = Results::default();
+    let mut working = Vec::new();
+    for system in systems {
+        match system.set_up(screen) {
+            Ok(()) => working.push(system),
+            Err(reason) if system.agent.is_heartbeat() => {
+                system.lab.down()?;
+                results.unable.push((system.agent, reason));
+            }
+            Err(problem) => return Err(problem),
+        }
+    }
+    for round in 0..options.rounds {
+        let phase = MONITOR * (2 * round + 1) / (2 * options.rounds);
+        for event in Event::ALL {
+            for system in &mut working {
+                if system.agent.is_heartbeat() && !(round as usize).is_multiple_of(HEARTBEAT_EVERY) {
+                    continue;
+                }
+                let trial = trial::run(screen, system, event, phase)?;
+                screen.say(&format!("round {}: {trial}", round + 1));
+                if options.timeline {
+                    report::print_timeline(screen, &trial);
+                }
+                results.trials.push(trial);
+            }
+        }
+    }
+    Ok(results)
+}

@@ -1,0 +1,278 @@
+//! The clusters that are compared. Each has the example's configuration, and they differ only in the database's agent.
+
+use std::time::Duration;
+
+use crate::family::{Family, Words};
+use crate::health::{self, View};
+use crate::lab::{Lab, Node, Result};
+use crate::screen::Screen;
+use crate::sql;
+use crate::writer::IDENTITIES;
+
+/// How long a cluster may take to become healthy. A heartbeat agent that needs longer has a broken replica.
+const RECOVERY: Duration = Duration::from_secs(120);
+const HEARTBEAT_RECOVERY: Duration = Duration::from_secs(25);
+
+const FLOOR: &str = include_str!("floor");
+const OPERATIONS: &str = "op start timeout=120s op stop timeout=120s op promote timeout=120s op demote timeout=120s \
+    op notify timeout=90s op monitor interval=1s role=Promoted timeout=30s";
+const SERVER: Words = Words {
+    mariadb: "/usr/sbin/mariadbd",
+    mysql: "/usr/sbin/mysqld",
+};
+/// `ocf:heartbeat:mariadb` enables semi-sync itself. `ocf:heartbeat:mysql` leaves that to the administrator.
+const SEMI_SYNC: Words = Words {
+    mariadb: "--rpl-semi-sync-master-enabled --rpl-semi-sync-slave-enabled --rpl-semi-sync-master-wait-no-slave=OFF",
+    mysql: "--rpl-semi-sync-source-enabled --rpl-semi-sync-replica-enabled --rpl-semi-sync-source-wait-no-replica=OFF",
+};
+const TABLE: &str =
+    "CREATE TABLE app.writes (writer INT UNSIGNED, number BIGINT UNSIGNED, PRIMARY KEY (writer, number))";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Agent {
+    /// Does nothing. All servers are writable and independent, so clients wait only for the virtual IP.
+    Floor,
+    Baton,
+    HeartbeatMysql,
+    HeartbeatMariadb,
+}
+
+impl Agent {
+    pub(crate) const ALL: [Agent; 4] = [
+        Agent::Floor,
+        Agent::Baton,
+        Agent::HeartbeatMysql,
+        Agent::HeartbeatMariadb,
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Agent::Floor => "ocf:bench:floor",
+            Agent::Baton => "ocf:baton:mysql",
+            Agent::HeartbeatMysql => "ocf:heartbeat:mysql",
+            Agent::HeartbeatMariadb => "ocf:heartbeat:mariadb",
+        }
+    }
+
+    pub(crate) fn is_heartbeat(self) -> bool {
+        matches!(self, Agent::HeartbeatMysql | Agent::HeartbeatMariadb)
+    }
+}
+
+pub(crate) struct System {
+    pub(crate) agent: Agent,
+    pub(crate) lab: Lab,
+    pub(crate) primary: Node,
+    next_writer: u32,
+}
+
+impl System {
+    pub(crate) fn new(agent: Agent, lab: Lab) -> System {
+        System {
+            agent,
+            lab,
+            primary: Node::FIRST,
+            next_writer: 0,
+        }
+    }
+
+    /// The first of a range of unused writer identities.
+    pub(crate) fn take_writers(&mut self) -> u32 {
+        self.next_writer += IDENTITIES;
+        self.next_writer
+    }
+
+    /// Builds a new, healthy cluster, and leaves it paused.
+    pub(crate) fn set_up(&mut self, screen: &Screen) -> Result<()> {
+        self.lab.boot(screen)?;
+        if self.agent == Agent::Baton {
+            self.lab.load()?;
+            screen.wait("waiting for a primary", RECOVERY, || sql::make_administrator(&self.lab))?;
+            self.await_health(screen)?;
+            self.administer(self.primary, TABLE)?;
+            return self.pause();
+        }
+        for node in self.lab.nodes() {
+            self.prepare_node(screen, node)?;
+        }
+        self.lab.load_configuration(&self.configuration()?)?;
+        self.set_scores(Node::FIRST)?;
+        self.await_health(screen).map_err(|problem| self.explain(&problem))?;
+        self.pause()
+    }
+
+    /// Creates the accounts and the table. `ocf:heartbeat:mariadb` needs the same, non-empty GTID position on all nodes.
+    fn prepare_node(&self, screen: &Screen, node: Node) -> Result<()> {
+        self.start_server(screen, node)?;
+        let sql::Account { user, password } = sql::Account::administrator();
+        let accounts = format!(
+            "SET sql_log_bin = 0; CREATE USER {user}@'%' IDENTIFIED BY '{password}', copy@'%' IDENTIFIED BY 'copy'; \
+             GRANT ALL ON *.* TO {user}@'%', copy@'%'; {TABLE}"
+        );
+        self.administer(node, &accounts)?;
+        if self.agent == Agent::Floor {
+            let install = "printf %s \"$0\" | install -D /dev/stdin /usr/lib/ocf/resource.d/bench/floor";
+            return self.lab.exec(node, &["sh", "-c", install, FLOOR]).map(drop);
+        }
+        if self.lab.family() == Family::MariaDb {
+            self.administer(node, "SET server_id = 1; CREATE DATABASE first")?;
+        }
+        self.administer(node, "SHUTDOWN")?;
+        self.shell(node, "while pidof mariadbd mysqld; do sleep 0.1; done")
+            .map(drop)
+    }
+
+    fn configuration(&self) -> Result<String> {
+        let (agent, family) = (self.agent.name(), self.lab.family());
+        let nodes: Vec<String> = self.lab.nodes().map(|node| node.to_string()).collect();
+        let own = match self.agent {
+            Agent::HeartbeatMariadb => format!("node_list=\"{}\"", nodes.join(" ")),
+            _ => format!("additional_parameters=\"{}\"", SEMI_SYNC.of(family)),
+        };
+        let primitive = match self.agent {
+            Agent::Floor => {
+                format!("primitive db {agent} {OPERATIONS} op monitor interval=2s role=Unpromoted timeout=30s")
+            }
+            // Without migration-threshold, the promotion would wait for the failed server's restart. In ocf:heartbeat:mariadb,
+            // the replicas' monitor elects the successor.
+            _ => format!(
+                "primitive db {agent} params binary={} client_binary={} replication_user=copy replication_passwd=copy {own} \
+                 meta migration-threshold=1 {OPERATIONS} op monitor interval=1100ms role=Unpromoted timeout=30s",
+                SERVER.of(family),
+                family.client()
+            ),
+        };
+        let example = self.lab.example()?;
+        let parts = example.split_once("primitive db ").zip(example.split_once("\nclone "));
+        let ((before, _), (_, after)) = parts.ok_or("the example has no clone of the primitive db")?;
+        Ok(format!("{before}{primitive}\nclone {after}"))
+    }
+
+    /// Adds the first error that the agent or its client logged.
+    fn explain(&self, problem: &str) -> String {
+        let find = "grep --no-filename --only-matching --extended-regexp '(ERROR [0-9]+ |\\[ERROR\\]|ocf-exit-reason:).*' \
+                    /var/log/mysql/error.log /var/log/pacemaker/pacemaker.log | head --lines 1";
+        let logged = self.lab.nodes().filter_map(|node| self.shell(node, find).ok());
+        let logged = logged.map(|line| line.trim().to_owned()).find(|line| !line.is_empty());
+        format!("{problem}; logged: {}", logged.unwrap_or_default())
+    }
+
+    /// In maintenance mode, the monitors of a waiting cluster take no CPU time from the one that is measured.
+    pub(crate) fn pause(&self) -> Result<()> {
+        self.shell(self.primary, "crm_attribute --name maintenance-mode --update true")
+            .map(drop)
+    }
+
+    pub(crate) fn resume(&self) -> Result<()> {
+        self.shell(self.primary, "crm_attribute --name maintenance-mode --delete")
+            .map(drop)
+    }
+
+    /// The command that kills the primary's server. For the floor it also reports that, with no delay at all.
+    pub(crate) fn kill_command(&self) -> &'static str {
+        match self.agent {
+            Agent::Floor => {
+                "kill -KILL $(pidof mariadbd mysqld) && exec attrd_updater --name master-db --update -INFINITY"
+            }
+            _ => "kill -KILL $(pidof mariadbd mysqld)",
+        }
+    }
+
+    pub(crate) fn switchover_command(&self, to: Node) -> String {
+        match self.agent {
+            Agent::Floor => format!("attrd_updater --node {to} --name master-db --update 900000"),
+            Agent::Baton => format!("baton switchover {to} --yes"),
+            _ => format!("crm_resource --move --resource db-clone --promoted --node {to}"),
+        }
+    }
+
+    /// Does what an administrator would do after `primary` has taken over, and leaves the cluster healthy and paused.
+    pub(crate) fn recover(&mut self, screen: &Screen, primary: Node) -> Result<()> {
+        self.set_scores(primary)?;
+        if self.agent == Agent::Floor {
+            self.start_server(screen, self.primary)?;
+        }
+        if self.agent.is_heartbeat() {
+            self.shell(primary, "crm_resource --clear --resource db-clone")?;
+        }
+        match self.await_health(screen) {
+            Ok(()) => self.pause(),
+            Err(problem) if self.agent.is_heartbeat() => {
+                screen.say(&format!("{} is set up again: {problem}", self.agent.name()));
+                self.set_up(screen)
+            }
+            Err(problem) => Err(problem),
+        }
+    }
+
+    /// Keeps the primary in place under the agents that do not maintain all scores themselves.
+    fn set_scores(&self, primary: Node) -> Result<()> {
+        if !matches!(self.agent, Agent::Floor | Agent::HeartbeatMariadb) {
+            return Ok(());
+        }
+        let mut commands = format!("attrd_updater --node {primary} --name master-db --update 100000");
+        for replica in self.lab.nodes().filter(|node| *node != primary) {
+            let score = if self.agent == Agent::Floor {
+                "--update 50000"
+            } else {
+                "--delete"
+            };
+            commands = format!("attrd_updater --node {replica} --name master-db {score}; {commands}");
+        }
+        self.shell(primary, &commands).map(drop)
+    }
+
+    fn await_health(&mut self, screen: &Screen) -> Result<()> {
+        let limit = if self.agent.is_heartbeat() {
+            HEARTBEAT_RECOVERY
+        } else {
+            RECOVERY
+        };
+        self.primary = screen.wait("waiting for a healthy cluster", limit, || self.healthy_primary())?;
+        Ok(())
+    }
+
+    fn healthy_primary(&self) -> Result<Node> {
+        let view = View::of(&self.lab)?;
+        // A killed primary may have transactions that no client was told of.
+        if let Some((node, _)) = view.conditions.iter().find(|(_, text)| text.contains("quarantined")) {
+            self.shell(*node, &format!("baton rebuild {node} --yes"))?;
+        }
+        let [primary] = view.promoted[..] else {
+            return Err(format!("promoted: {:?}", view.promoted));
+        };
+        // baton restarts a failed server itself, and a cleanup would disturb that.
+        let is_complete = view.unpromoted.len() + 1 == self.lab.nodes().count();
+        if !view.failures.is_empty() && (is_complete || self.agent.is_heartbeat()) {
+            self.shell(primary, "crm_resource --cleanup")?;
+        }
+        if !is_complete || view.address != [primary] {
+            return Err(format!("replicas: {:?}, address: {:?}", view.unpromoted, view.address));
+        }
+        if self.agent == Agent::Baton {
+            health::servers(&self.lab)?;
+        }
+        for replica in view.unpromoted.iter().filter(|_| self.agent.is_heartbeat()) {
+            health::follows(&self.lab, *replica, primary)?;
+        }
+        view.left_over(&self.lab).map_or(Ok(primary), Err)
+    }
+
+    fn start_server(&self, screen: &Screen, node: Node) -> Result<()> {
+        let server = SERVER.of(self.lab.family());
+        self.shell(
+            node,
+            &format!("pidof mariadbd mysqld || setsid --fork {server} --user=mysql >/dev/null 2>&1"),
+        )?;
+        screen.wait("starting a server", RECOVERY, || self.administer(node, "DO 1"))
+    }
+
+    fn administer(&self, node: Node, statements: &str) -> Result<()> {
+        let client = self.lab.family().client();
+        self.lab.exec(node, &[client, "--execute", statements]).map(drop)
+    }
+
+    pub(crate) fn shell(&self, node: Node, command: &str) -> Result<String> {
+        self.lab.exec(node, &["sh", "-c", command])
+    }
+}
