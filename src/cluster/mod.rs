@@ -18,6 +18,7 @@ pub(crate) use published::attribute_daemon;
 pub(crate) use status::Running;
 pub(crate) use tools::Tools;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::error::{Error, Result};
@@ -79,6 +80,30 @@ impl Cluster {
             Some(NO_SUCH) => Ok(None),
             _ => Err(failed(&tool, &output)),
         }
+    }
+
+    /// All of baton's options, for the cost of one [`Cluster::property`].
+    ///
+    /// # Errors
+    /// Also when none was ever set.
+    pub(crate) fn properties(&self) -> Result<BTreeMap<String, String>> {
+        let xpath = format!("/cib/configuration/crm_config/cluster_property_set[@id='{PROPERTY_SET}']");
+        let xml = self
+            .tool("cibadmin", &["--query", "--xpath", &xpath])
+            .output(self.limit())?;
+        let unexpected = || Error::Unexpected {
+            from: format!("cibadmin, asked for {xpath}"),
+            got: xml.clone(),
+        };
+        let set = Element::parse(&xml).ok().filter(|set| set.text("id") == PROPERTY_SET);
+        let mut properties = BTreeMap::new();
+        for pair in set.ok_or_else(unexpected)?.all("nvpair") {
+            let (name, value) = pair.get("name").zip(pair.get("value")).ok_or_else(unexpected)?;
+            if properties.insert(name.to_owned(), value.to_owned()).is_some() {
+                return Err(unexpected());
+            }
+        }
+        Ok(properties)
     }
 
     /// Writes a fact of the cluster; returns once this node's part of it has that, with quorum or without.

@@ -160,7 +160,7 @@ impl Context {
 
     /// Whether this is the monitor of an instance that Pacemaker does not consider promoted.
     pub(crate) fn expects_unpromoted(&self) -> bool {
-        self.env.meta("op_target_rc") == Some("0")
+        matches!(self.env.meta("role"), Some("Unpromoted" | "Slave"))
     }
 
     pub(crate) fn sbin_dir(&self) -> &str {

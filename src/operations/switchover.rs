@@ -26,6 +26,8 @@ const CATCH_UP: Duration = Duration::from_secs(3600);
 /// The timeout of a promotion in the examples, and a little more.
 const END: Duration = Duration::from_secs(200);
 const FOLLOW: Duration = Duration::from_secs(30);
+/// Most moves are over by then.
+const USUAL: Duration = Duration::from_millis(1500);
 const STEP: Duration = Duration::from_millis(50);
 
 pub(crate) struct Plan {
@@ -223,7 +225,9 @@ fn request(context: &mut ClusterContext, to: &str, watch: &mut Watch) -> Result<
         .score(to)
         .map_or("-INFINITY".to_owned(), |score| score.to_string());
     context.set_score(to, &CHOSEN.to_string())?;
-    let began = Deadline::after(REQUEST_LASTS).poll("the beginning of the switchover", STEP, || {
+    let deadline = Deadline::after(REQUEST_LASTS);
+    watch.await_usual_move();
+    let began = deadline.poll("the beginning of the switchover", STEP, || {
         if watch.look(context).has_begun() {
             return Ok(Some(()));
         }
@@ -323,9 +327,11 @@ impl Progress {
 }
 
 struct Watch {
+    from: String,
+    /// The cluster before the move.
+    before: Overview,
     /// The virtual IPs that were running. One that was stopped stays stopped.
     addresses: Vec<String>,
-    epoch: Option<u64>,
     /// When the old primary was last seen serving clients.
     last_served: Instant,
     has_begun: bool,
@@ -336,10 +342,17 @@ impl Watch {
         let addresses = context.addresses().into_iter().map(|address| address.id);
         Ok(Watch {
             addresses: addresses.filter(|address| context.runs_on(address, from)).collect(),
-            epoch: context.overview()?.epoch.map(|epoch| epoch.number),
+            from: from.to_owned(),
+            before: context.overview()?,
             last_served: Instant::now(),
             has_begun: false,
         })
+    }
+
+    /// Comes first, because [`Watch::look`] runs eight of Pacemaker's tools, and would slow down the move itself.
+    fn await_usual_move(&mut self) {
+        let last_writable = self.before.await_demotion(&self.from, Deadline::after(USUAL));
+        self.last_served = last_writable.unwrap_or(self.last_served);
     }
 
     fn look(&mut self, context: &mut ClusterContext) -> Progress {
@@ -353,7 +366,7 @@ impl Watch {
         let has_addresses = self.addresses.iter().all(|address| context.runs_on(address, node));
         // The CIB and the status are read one after the other, so the epoch must name this primary.
         let epoch = overview.epoch.filter(|epoch| epoch.node == node);
-        let has_new_epoch = epoch.map(|epoch| epoch.number) > self.epoch;
+        let has_new_epoch = epoch.map(|epoch| epoch.number) > self.before.epoch.as_ref().map(|epoch| epoch.number);
         let progress = Progress::of(service, primary, has_addresses, has_new_epoch);
         self.has_begun |= progress.has_begun();
         if progress == Progress::NotBegun && !self.has_begun {

@@ -14,7 +14,9 @@ use nix::unistd::Pid;
 
 use crate::error::{Error, Result, seconds};
 use crate::sys::deadline::Deadline;
+use crate::sys::exit::Exit;
 use crate::sys::passwd::Account;
+use crate::sys::process::Process;
 
 /// Where programs look for others. They inherit no variable of the agent: its parameters are variables, and one may be a
 /// password.
@@ -113,6 +115,7 @@ impl Command {
     fn finish(&self, child: &mut Child, mut input: &[u8], deadline: Deadline) -> Result<Output> {
         let unreadable = |error| self.failed(format!("produced output that cannot be read: {error}"));
         let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+        let exit = Process::find(child.id().cast_signed()).and_then(|process| Exit::of(&process).ok());
         loop {
             feed(&mut child.stdin, &mut input)
                 .map_err(|error| self.failed(format!("did not accept its input: {error}")))?;
@@ -130,7 +133,10 @@ impl Command {
             if deadline.expired() {
                 return Err(self.failed(format!("did not finish within {}", seconds(deadline.age()))));
             }
-            deadline.pause(STEP);
+            match &exit {
+                Some(exit) => exit.await_until(deadline.within(STEP)),
+                None => deadline.pause(STEP),
+            }
         }
     }
 
@@ -252,7 +258,6 @@ fn feed(stdin: &mut Option<ChildStdin>, input: &mut &[u8]) -> std::io::Result<()
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sys::process::Process;
 
     fn soon() -> Deadline {
         Deadline::after(Duration::from_secs(10))

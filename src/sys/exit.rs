@@ -1,4 +1,4 @@
-//! Waits for the exit of processes that are not children of this one, without polling. Needs pidfd: Linux 5.3.
+//! Waits for the exit of any process without polling. Needs pidfd: Linux 5.3.
 
 use std::os::fd::{AsFd, OwnedFd};
 
@@ -7,6 +7,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 
 use crate::error::{Error, Result};
+use crate::sys::deadline::Deadline;
 use crate::sys::process::Process;
 
 /// The future exit of one process.
@@ -25,6 +26,11 @@ impl Exit {
             return Err(failed(Errno::ESRCH));
         }
         Ok(Exit(pidfd))
+    }
+
+    /// Blocks until the process has exited, or until the deadline.
+    pub(crate) fn await_until(&self, deadline: Deadline) {
+        let _ = deadline.ready(&self.0, PollFlags::POLLIN);
     }
 
     /// Blocks until one of the two processes has exited. Returns whether `other` is still running.

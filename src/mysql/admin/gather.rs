@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::UdpSocket;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::overview::{Access, Member, Overview};
 use crate::cluster::configuration::{Configuration, Resource};
@@ -23,6 +23,7 @@ use crate::sys::resolve;
 
 /// Commits that wait this long for an acknowledgement, while none completes, count as blocked.
 const STALL: Duration = Duration::from_millis(600);
+const DEMOTION_STEP: Duration = Duration::from_millis(100);
 
 /// What the agents published last, by node.
 #[derive(Default)]
@@ -74,6 +75,25 @@ impl Overview {
             config,
         };
         Ok(overview.without_outdated_refusals())
+    }
+
+    /// Asks only the server of `primary`, until it replicates, is promoted again, or the deadline passes. Returns when it was
+    /// last seen writable before its demotion.
+    pub(crate) fn await_demotion(&self, primary: &str, deadline: Deadline) -> Option<Instant> {
+        let mut last_writable = None;
+        let mut was_demoted = false;
+        while !deadline.expired() {
+            let now = Instant::now();
+            match observe::remote(&self.config, primary, deadline.remaining()) {
+                Ok(server) if !server.read_only && !was_demoted => last_writable = Some(now),
+                Ok(server) if !server.read_only || server.link.is_some() => break,
+                Ok(_) => was_demoted = true,
+                // A demotion closes connections.
+                Err(_) => {}
+            }
+            deadline.pause(DEMOTION_STEP);
+        }
+        last_writable
     }
 }
 

@@ -38,7 +38,7 @@ use std::time::Duration;
 use lab::{Lab, Result};
 use report::Results;
 use screen::Screen;
-use system::{Agent, System};
+use system::{Agent, Setup, System};
 use trial::Event;
 
 const USAGE: &str = "usage: failover [--rounds N] [--timeline] [--without-heartbeat]";
@@ -110,13 +110,13 @@ fn measure(screen: &Screen, options: &Options, systems: &mut [System]) -> Result
     let mut results = Results::default();
     let mut working = Vec::new();
     for system in systems {
-        match system.set_up(screen) {
-            Ok(()) => working.push(system),
-            Err(reason) if system.agent.is_heartbeat() => {
+        screen.say(&format!("setting up {}", system.agent.name()));
+        match system.set_up(screen)? {
+            Setup::Ready => working.push(system),
+            Setup::Incompatible(error) => {
                 system.lab.down()?;
-                results.unable.push((system.agent, reason));
+                results.unable.push((system.agent, error));
             }
-            Err(problem) => return Err(problem),
         }
     }
     for round in 0..options.rounds {

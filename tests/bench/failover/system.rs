@@ -59,6 +59,12 @@ impl Agent {
     }
 }
 
+pub(crate) enum Setup {
+    Ready,
+    /// Replication does not work, and the server has answered the agent with this error.
+    Incompatible(String),
+}
+
 pub(crate) struct System {
     pub(crate) agent: Agent,
     pub(crate) lab: Lab,
@@ -83,22 +89,30 @@ impl System {
     }
 
     /// Builds a new, healthy cluster, and leaves it paused.
-    pub(crate) fn set_up(&mut self, screen: &Screen) -> Result<()> {
+    pub(crate) fn set_up(&mut self, screen: &Screen) -> Result<Setup> {
         self.lab.boot(screen)?;
         if self.agent == Agent::Baton {
             self.lab.load()?;
             screen.wait("waiting for a primary", RECOVERY, || sql::make_administrator(&self.lab))?;
             self.await_health(screen)?;
             self.administer(self.primary, TABLE)?;
-            return self.pause();
+            return self.pause().map(|()| Setup::Ready);
         }
         for node in self.lab.nodes() {
             self.prepare_node(screen, node)?;
         }
         self.lab.load_configuration(&self.configuration()?)?;
         self.set_scores(Node::FIRST)?;
-        self.await_health(screen).map_err(|problem| self.explain(&problem))?;
-        self.pause()
+        let outcome = screen.wait("waiting for a healthy cluster", RECOVERY, || {
+            self.healthy_primary()
+                .map(Ok)
+                .or_else(|problem| self.incompatibility().map(Err).ok_or(problem))
+        })?;
+        match outcome {
+            Ok(primary) => self.primary = primary,
+            Err(error) => return Ok(Setup::Incompatible(error)),
+        }
+        self.pause().map(|()| Setup::Ready)
     }
 
     /// Creates the accounts and the table. `ocf:heartbeat:mariadb` needs the same, non-empty GTID position on all nodes.
@@ -148,13 +162,12 @@ impl System {
         Ok(format!("{before}{primitive}\nclone {after}"))
     }
 
-    /// Adds the first error that the agent or its client logged.
-    fn explain(&self, problem: &str) -> String {
-        let find = "grep --no-filename --only-matching --extended-regexp '(ERROR [0-9]+ |\\[ERROR\\]|ocf-exit-reason:).*' \
-                    /var/log/mysql/error.log /var/log/pacemaker/pacemaker.log | head --lines 1";
-        let logged = self.lab.nodes().filter_map(|node| self.shell(node, find).ok());
-        let logged = logged.map(|line| line.trim().to_owned()).find(|line| !line.is_empty());
-        format!("{problem}; logged: {}", logged.unwrap_or_default())
+    /// The first statement or option of the agent that the server does not know.
+    fn incompatibility(&self) -> Option<String> {
+        let find = "grep --no-filename --only-matching --extended-regexp '(ERROR (1064|1193) |unknown (option|variable) )[^]]*' \
+                    /var/log/mysql/error.log /var/log/pacemaker/pacemaker.log";
+        let mut logs = self.lab.nodes().filter_map(|node| self.shell(node, find).ok());
+        logs.find_map(|log| Some(log.lines().next()?.trim().to_owned()))
     }
 
     /// In maintenance mode, the monitors of a waiting cluster take no CPU time from the one that is measured.
@@ -199,7 +212,7 @@ impl System {
             Ok(()) => self.pause(),
             Err(problem) if self.agent.is_heartbeat() => {
                 screen.say(&format!("{} is set up again: {problem}", self.agent.name()));
-                self.set_up(screen)
+                self.set_up(screen).map(drop)
             }
             Err(problem) => Err(problem),
         }

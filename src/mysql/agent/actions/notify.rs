@@ -9,7 +9,7 @@ use crate::error::{Error, Result};
 use crate::mysql::agent::replication::{ackers, acknowledge, follow};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::completeness::incompleteness;
-use crate::mysql::state::{Answer, Epoch, PositionReport, Record, ReportedPosition, Role, Seen, Server};
+use crate::mysql::state::{Answer, Epoch, Liveness, PositionReport, Record, ReportedPosition, Role, Seen, Server};
 use crate::ocf::notify::Moment;
 use crate::ocf::{Outcome, log};
 
@@ -123,6 +123,10 @@ fn after_promotion(resource: &Resource<'_>) {
     let Some(primary) = primary.filter(|primary| *primary != resource.cluster.own_name()) else {
         return;
     };
+    // The virtual IP waits for this notification, also on the node whose server has crashed.
+    if matches!(resource.server.liveness(), Ok(Liveness::Absent)) {
+        return;
+    }
     let followed = log::phase("follow", || {
         follow::run(resource, primary, resource.cluster.epoch()?.as_ref())
     });

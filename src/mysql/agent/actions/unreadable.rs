@@ -10,6 +10,7 @@ use crate::ocf::{OcfCode, Outcome, log};
 const BLOCKED: &str = "blocked";
 
 pub(crate) fn promote(host: &Host<'_>) -> Result<Outcome> {
+    host.prefetch_for_promotion();
     let outcome = match host.check_record().and_then(|()| host.history()) {
         Err(error) if error.is_unreadable() => Err(error),
         Ok(_) | Err(_) => super::promote::run(&host.resource()),

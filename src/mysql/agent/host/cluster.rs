@@ -56,12 +56,28 @@ impl Host<'_> {
     /// Writes an option of the cluster's configuration.
     pub(super) fn set_option(&self, name: &str, value: &impl Serialize) -> Result<()> {
         let text = json(value)?;
+        self.prefetched.borrow_mut().remove(name);
         self.tell(|cluster| cluster.set_property(name, &text))
     }
 
     /// An option of the cluster's configuration; none where it is not set.
     pub(super) fn option(&self, name: &str) -> Result<Option<String>> {
+        if let Some(value) = self.prefetched.borrow_mut().remove(name) {
+            return Ok(value);
+        }
         self.cluster.as_ref().map_or(Ok(None), |cluster| cluster.property(name))
+    }
+
+    /// Reads the options that a promotion needs with one query, because each query delays the failover. If that fails, they are
+    /// read one by one.
+    pub(crate) fn prefetch_for_promotion(&self) {
+        let Some(Ok(mut all)) = self.cluster.as_ref().map(Cluster::properties) else {
+            return;
+        };
+        for name in ["history", "epoch", "accept-loss"].map(|what| self.fact(what)) {
+            let value = all.remove(&name);
+            self.prefetched.borrow_mut().insert(name, value);
+        }
     }
 
     /// Called by each monitor, after all that a failover waits for: shows in `crm_mon` that something has been wrong for a while.

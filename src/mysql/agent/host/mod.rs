@@ -16,6 +16,7 @@ mod server;
 pub(crate) mod store;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::resource::Resource;
@@ -41,6 +42,8 @@ pub(crate) struct Host<'a> {
     blocker: RefCell<Option<String>>,
     unreadable_attributes: RefCell<Vec<UnreadableAttribute>>,
     epoch_read: Cell<EpochRead>,
+    /// Cluster options that were read in advance, each for one use.
+    prefetched: RefCell<BTreeMap<String, Option<String>>>,
 }
 
 /// What this action found when it last read the cluster's epoch.
@@ -67,6 +70,7 @@ impl<'a> Host<'a> {
             blocker: RefCell::default(),
             unreadable_attributes: RefCell::default(),
             epoch_read: Cell::new(EpochRead::Ordinary),
+            prefetched: RefCell::default(),
             cluster: context.promotable.then(|| Cluster::open(context)).transpose()?,
         })
     }
