@@ -35,11 +35,8 @@ longest_gap() {
         END { if (NR < 2 || node == old) exit 1; printf "%.2f\n", gap }'
 }
 
-# NODE. Each monitor writes a row; a kill right after that has the same detection time in every round.
 failover() {
-    on baton "$1" "written() { $(either mariadb mysql) --execute 'SELECT * FROM baton.probe'; }
-        before=\$(written); while [[ \$(written) == \"\$before\" ]]; do sleep 0.02; done
-        sleep 0.2; pkill -KILL --exact 'mariadbd|mysqld'" </dev/null
+    on baton "$1" "pkill -KILL --exact 'mariadbd|mysqld'" </dev/null
 }
 
 switchover() {

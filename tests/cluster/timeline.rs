@@ -60,7 +60,7 @@ impl Mark {
 }
 
 /// Pacemaker reads a clock that advances every few milliseconds.
-const CLOCK_STEP: Duration = Duration::from_millis(5);
+pub(crate) const CLOCK_STEP: Duration = Duration::from_millis(5);
 
 /// All marks of a phase since then, in order, and what kept a node's log from being read.
 pub(crate) fn gather(lab: &Lab, since: Mark) -> (Vec<Entry>, Vec<String>) {

@@ -56,7 +56,7 @@ struct Options {
 
 fn options() -> Result<Options> {
     let mut options = Options {
-        rounds: 7,
+        rounds: 5,
         timeline: false,
         agents: Agent::ALL.to_vec(),
     };

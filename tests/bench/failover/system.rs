@@ -129,7 +129,10 @@ impl System {
             return self.lab.exec(node, &["sh", "-c", install, FLOOR]).map(drop);
         }
         if self.lab.family() == Family::MariaDb {
-            self.administer(node, "SET server_id = 1; CREATE DATABASE first")?;
+            self.administer(
+                node,
+                "SET server_id = 1; CREATE DATABASE first; SET GLOBAL gtid_slave_pos = '0-1-1'",
+            )?;
         }
         self.administer(node, "SHUTDOWN")?;
         self.shell(node, "while pidof mariadbd mysqld; do sleep 0.1; done")

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use mysql::prelude::Queryable;
 
 use crate::lab::{Node, Result};
+use crate::marks::WITHDRAWN;
 use crate::processes::Process;
 use crate::screen::{Screen, pause};
 use crate::sql::{self, Account};
@@ -175,9 +176,14 @@ fn idle_watcher(system: &System, time: Duration) -> Result<WatcherCost> {
     })
 }
 
-/// The watcher logs its line after Pacemaker has accepted the report.
+/// An upper bound, because Pacemaker's log has a coarse clock.
 fn latency(timeline: &[Entry], mark: Mark, exit: Instant) -> Result<Duration> {
-    let report = timeline.iter().find(|entry| entry.what.contains("crash watcher"));
-    let report = report.ok_or("the watcher did not report the crash")?;
-    Ok((report.at - mark.time_of(exit)).unsigned_abs())
+    if !timeline.iter().any(|entry| entry.what.contains("crash watcher")) {
+        return Err("the watcher did not report the crash".to_owned());
+    }
+    let received = timeline.iter().find(|entry| entry.what.starts_with(WITHDRAWN));
+    let received = received.ok_or("Pacemaker did not log the withdrawn score")?;
+    let latency = received.at + timeline::CLOCK_STEP - mark.time_of(exit);
+    // A monitor may have been faster.
+    Ok(latency.try_into().unwrap_or_default())
 }
