@@ -53,12 +53,12 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	$(MAKE) --no-print-directory packages
 	cargo test --quiet --test cluster -- --repeat 5 server-killed power-off switchover server-frozen
 	LAB_FLAVOUR=sid cargo test --quiet --test cluster -- --repeat 9 switchover-one-way
-	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || exit; done
 	cargo test --quiet --release --test comparison -- --nocapture
 	cargo test --quiet --release --test server --test replication --test netns --test fence cost -- --ignored --nocapture --test-threads 1
 	cargo test --quiet --test bare cost -- --ignored --nocapture --test-threads 1
 	tests/rebuild-speed
-	tests/bench/run
+	failed=0; for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
+	tests/bench/run && exit $$failed
 
 soak: ## inject FAULTS=n random faults and as many admin commands (SEED=s repeats a run); keeps the lab if a guarantee is violated
 	tests/setup
