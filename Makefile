@@ -71,7 +71,7 @@ put  = set -e; for file in $(2); do install -m $(1) $$file $(3)/.new; mv -fT $(3
 link = ln -sfr $(SBIN)/baton $(dir $(1)).new && mv -fT $(dir $(1)).new $(1)
 
 install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pages, examples, docs and licence notices under DESTDIR
-	install -d $(SBIN) $(AGENTS) $(UNITS) $(SHARE)/baton/ocf-metadata $(DOC)/docs $(DOC)/crm-examples
+	install -d $(SBIN) $(AGENTS) $(UNITS) $(SHARE)/baton/ocf-metadata $(SHARE)/baton/hooks $(DOC)/docs $(DOC)/crm-examples
 	$(call put,755,$(BINARY),$(SBIN))
 	$(call link,$(AGENTS)/mysql)
 	$(call link,$(AGENTS)/floating-ip)
@@ -79,6 +79,7 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	$(BINARY) generate $(SHARE)
 	$(call put,644,packaging/baton-handover.service,$(UNITS))
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
+	$(call put,755,packaging/hooks/*,$(SHARE)/baton/hooks)
 	$(call put,644,README.md CHANGELOG.md LICENSE $(NOTICES) $(RUST_NOTICES),$(DOC))
 	$(call put,644,docs/*.md docs/*.svg,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)

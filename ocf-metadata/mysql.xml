@@ -305,6 +305,48 @@ sessions, and then kills the server. A duration such as 500ms, 5s or 2min; a pla
 <shortdesc lang="en">Timeout for the primary's write check</shortdesc>
 <content type="string" default="5s"/>
 </parameter>
+<parameter name="pre_promote_hook" required="0" reloadable="1">
+<longdesc lang="en">
+Absolute path, on every node, of a program that runs as root on a node before it is promoted. If it fails, times out or
+cannot be run, the promotion is vetoed and another node is tried. Only root may be able to write to the file. The manual
+in /usr/share/doc/baton/docs lists the environment variables of hooks.
+</longdesc>
+<shortdesc lang="en">Hook before a promotion, with a veto</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="post_promote_hook" required="0" reloadable="1">
+<longdesc lang="en">
+Absolute path, on every node, of a program that runs as root on the new primary once it is writable. The virtual IP
+starts after it. A failure is reported by `baton status` and has no other effect.
+</longdesc>
+<shortdesc lang="en">Hook after a promotion</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="pre_demote_hook" required="0" reloadable="1">
+<longdesc lang="en">
+Absolute path, on every node, of a program that runs as root on the primary before it is demoted, also if its server has
+crashed. A failure is reported by `baton status` and has no other effect.
+</longdesc>
+<shortdesc lang="en">Hook before a demotion</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="post_demote_hook" required="0" reloadable="1">
+<longdesc lang="en">
+Absolute path, on every node, of a program that runs as root on the former primary once its server is read-only or down.
+The next promotion starts after it. A failure is reported by `baton status` and has no other effect.
+</longdesc>
+<shortdesc lang="en">Hook after a demotion</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="hook_timeout" required="0" reloadable="1">
+<longdesc lang="en">
+Time after which a hook is killed together with its process group. A hook never gets more than half of the time that is
+left of its operation, and pre_demote_hook a quarter. A duration such as 500ms, 5s or 2min; a plain number means
+seconds.
+</longdesc>
+<shortdesc lang="en">Time limit for each hook</shortdesc>
+<content type="string" default="10s"/>
+</parameter>
 </parameters>
 <actions>
 <action name="start" timeout="300s"/>

@@ -17,6 +17,8 @@ mod data;
 mod existing;
 #[path = "bare/failures.rs"]
 mod failures;
+#[path = "bare/hooks.rs"]
+mod hooks;
 #[path = "bare/members.rs"]
 mod members;
 mod support;

@@ -51,6 +51,8 @@ mod evidence;
 mod facts;
 #[path = "replication/failover.rs"]
 mod failover;
+#[path = "replication/hooks.rs"]
+mod hooks;
 #[path = "replication/observation.rs"]
 mod observation;
 #[path = "replication/parallel.rs"]

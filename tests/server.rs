@@ -21,6 +21,8 @@ mod closing;
 mod cost;
 #[path = "server/faults.rs"]
 mod faults;
+#[path = "server/hooks.rs"]
+mod hooks;
 #[path = "server/mount.rs"]
 mod mount;
 #[path = "server/ocft.rs"]

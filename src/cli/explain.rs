@@ -82,6 +82,10 @@ fn explain(overview: &Overview, summary: &Summary, row: &Row) -> Explanation {
                 sentences.push(format!("{when}{node} could not be promoted."));
             }
             Some(reason) => sentences.push(format!("{when}{node} could not be promoted: {reason}.")),
+            None if candidate.last_veto.is_some() => sentences.push(format!(
+                "{when}{node} could take over only if its hook allows it. The last promotion was vetoed: {}.",
+                candidate.last_veto.as_deref().unwrap_or_default()
+            )),
             None if candidate.is_proven => sentences.push(format!("{when}{node} could take over without data loss.")),
             None => sentences.push(format!(
                 "{when}{node} could take over, but may lack recent transactions."

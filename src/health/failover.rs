@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::hooks;
 use super::service::{Service, is_up};
 use crate::cluster::configuration::Resource;
 use crate::context::{ClusterContext, PROMOTED};
@@ -40,6 +41,8 @@ pub(crate) struct Candidate {
     /// Why it would not be promoted.
     pub(crate) obstacle: Option<String>,
     pub(crate) is_proven: bool,
+    /// Why its last promotion was vetoed. Only the next attempt shows whether that still applies.
+    pub(crate) last_veto: Option<String>,
     score: Option<i64>,
 }
 
@@ -56,6 +59,7 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
             node: node.to_owned(),
             obstacle,
             is_proven: takeover == Takeover::Safe,
+            last_veto: member.notices.veto().map(|veto| hooks::reason(veto).to_owned()),
             score: context.score(node).max(member.next_score()),
         });
     }
@@ -81,6 +85,12 @@ fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
         "the resource's target-role prevents promotions"
     } else if is_banned(context, node) {
         "a location constraint bans the primary from it"
+    } else if let Some(veto) = member
+        .notices
+        .veto()
+        .filter(|_| is_withdrawn && member.condition.is_none())
+    {
+        hooks::reason(veto)
     } else if context.primary().is_none() && failure.is_some_and(|failure| failure.attempts > 1) {
         "its promotion keeps failing"
     } else if is_withdrawn {
@@ -142,6 +152,13 @@ pub(super) fn predict(
         return without_successor(Outcome::Unknown, reason);
     }
     eligible.retain(|candidate| candidate.score == best);
+    if let Some(vetoed) = eligible.iter().find(|candidate| candidate.last_veto.is_some()) {
+        let reason = format!(
+            "the pre-promote hook of {} vetoed its last promotion, and may do so again",
+            vetoed.node
+        );
+        return without_successor(Outcome::Unknown, reason);
+    }
     let is_proven = eligible.iter().all(|candidate| candidate.is_proven);
     Prediction {
         outcome: if is_proven { Outcome::Lossless } else { Outcome::MayLose },

@@ -5,6 +5,7 @@
 
 pub(crate) mod backlog;
 pub(crate) mod failover;
+mod hooks;
 pub(crate) mod notices;
 pub(crate) mod problems;
 mod server_problems;

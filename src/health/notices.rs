@@ -12,6 +12,7 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         if !context.runs_on(&context.resource.id, &member.node) {
             continue;
         }
+        found.extend(super::hooks::notices(context, member));
         if let Some(binary) = &member.notices.replaced_binary {
             outdated.push((member.node.as_str(), binary));
         }

@@ -26,6 +26,7 @@ pub(super) fn all(
             found.push(waiting_commits(overview, node));
             condition = condition.filter(|it| it.kind != ConditionKind::TooFewReplicas);
         }
+        found.extend(super::hooks::veto(context, member));
         if primary.is_none() {
             found.extend(failed_promotion(overview, member));
         }
@@ -93,7 +94,11 @@ fn failed_promotion(overview: &Overview, member: &Member) -> Option<Problem> {
     let failure = member.failure_of(FailedAction::Promote)?;
     // If the cause is the condition of this or another node, it is reported there, with the command that fixes it.
     let mut conditions = overview.members.iter().filter_map(|it| it.condition.as_ref());
-    if conditions.any(|condition| failure.reason.contains(&condition.reason)) {
+    let is_veto = member
+        .notices
+        .veto()
+        .is_some_and(|veto| failure.reason.contains(&veto.reason));
+    if is_veto || conditions.any(|condition| failure.reason.contains(&condition.reason)) {
         return None;
     }
     let text = format!(

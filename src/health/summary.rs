@@ -34,7 +34,7 @@ pub(crate) struct Summary {
     pub(crate) nodes: Vec<Row>,
     /// Current problems, most important first.
     pub(crate) problems: Vec<Problem>,
-    /// Pending restarts and stopped events. They do not affect `state`.
+    /// Pending restarts, stopped events and failed hooks. They do not affect `state`.
     pub(crate) notices: Vec<Problem>,
     #[serde(skip)]
     pub(crate) candidates: Vec<Candidate>,

@@ -11,7 +11,7 @@ use crate::cluster::configuration::Configuration;
 use crate::cluster::status::{Failure, Instance, Node, Status};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::tests::{Fault, healthy};
-use crate::mysql::admin::overview::{Access, ActionFailure, Cure, FailedAction, Overview};
+use crate::mysql::admin::overview::{Access, ActionFailure, Cure, FailedAction, Hook, HookFailure, Overview};
 use crate::sys::deadline::Deadline;
 
 const PAIR: &[&str] = &["n1", "n2"];
@@ -250,4 +250,32 @@ fn a_pending_restart_is_a_notice_and_leaves_the_cluster_healthy() {
         assert_eq!(summary.state, Health::Fine);
         assert_eq!(summary.notices[0].next.as_deref(), Some(next));
     }
+}
+
+#[test]
+fn a_veto_shapes_the_prediction_and_other_failed_hooks_are_notices() {
+    let with = |nodes, score, hook| {
+        let (context, mut overview) = cluster_with(nodes, ("50000", score));
+        overview.members[1].notices.failed_hooks.push(HookFailure {
+            hook,
+            path: "/hook".to_owned(),
+            reason: "no storage".to_owned(),
+            command: "A=b /hook".to_owned(),
+            epoch: 1,
+            count: 1,
+            revision: None,
+        });
+        summarize(&context, &overview)
+    };
+    let paused = with(PAIR, "-INFINITY", Hook::PrePromote);
+    assert_eq!(paused.failover.outcome, Outcome::Impossible);
+    assert!(paused.summary[1].contains("no storage") && paused.notices.is_empty());
+    has_problem(&paused, "promotion vetoed: no storage", "A=b /hook");
+    let doubtful = with(PAIR, "699", Hook::PrePromote);
+    assert_eq!(doubtful.failover.outcome, Outcome::Unknown);
+    assert_eq!(doubtful.notices[0].next.as_deref(), Some("baton switchover n2"));
+    assert_eq!(with(THREE, "699", Hook::PrePromote).failover.successors, ["n3"]);
+    let replica = with(PAIR, "50000", Hook::PostPromote);
+    assert_eq!(replica.state, Health::Fine);
+    assert!(replica.notices[0].next.as_ref().unwrap().starts_with("grep"));
 }

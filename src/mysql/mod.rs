@@ -24,6 +24,7 @@ use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::ocf::env::Context;
+use crate::ocf::notify::Moment;
 use crate::ocf::params::Strictness;
 use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use agent::host::{self, Host};
@@ -91,7 +92,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
                 "add a lost primary's promotion to the history",
                 host.note_lost_primary(),
             );
-            let result = actions::unreadable::promote(&host);
+            let result = host.with_promotion_hook(|| actions::unreadable::promote(&host));
             if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
                 best_effort("remember the promotion for the history", host.mark_promoted());
             }
@@ -99,12 +100,18 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             result
         }
         Action::Demote => {
-            let outcome = actions::demote::run(&resource)?;
+            let outcome = host.with_demotion_hooks(|| actions::demote::run(&resource))?;
             best_effort("add the last promotion to the history", host.note_short_epoch());
             best_effort("record the status of the events", host.record_events().map(drop));
             Ok(outcome)
         }
-        Action::Notify => actions::unreadable::notify(&host),
+        Action::Notify => {
+            let outcome = actions::unreadable::notify(&host);
+            if context.notify.moment == Some(Moment::PostPromote) {
+                host.run_due_hook();
+            }
+            outcome
+        }
         Action::ReloadAgent => actions::reload::run(&resource),
         Action::ValidateAll | Action::Stop | Action::MetaData => Ok(Outcome::SUCCESS),
     }
@@ -135,6 +142,9 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
             Ok(OcfCode::Success) => Some(Role::Replica),
             _ => None,
         };
+        if role == Some(Role::Primary) {
+            host.run_due_hook();
+        }
         if let Some(role) = role {
             best_effort("publish this node's notices", host.update_notices(role));
         }

@@ -34,6 +34,8 @@ pub(crate) trait LocalServer {
     fn report_backlog(&self, server: &Server);
     /// Gives the scheduled events the status that they had on the last primary. A failure is only logged.
     fn restore_events(&self);
+    /// Runs the pre-promote hook for the promotion that would end this epoch. Returns the reason of a veto.
+    fn veto(&self, ended: Option<&Epoch>) -> Option<String>;
     /// Connects as the administrator. Every answer must come before the action's deadline.
     fn connect(&self) -> Result<Box<dyn Database>>;
 

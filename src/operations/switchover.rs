@@ -158,7 +158,9 @@ fn remarks(summary: &Summary, overview: &Overview, to: &str) -> Vec<String> {
             "{to} is {lag} s behind: it catches up first, while writes continue."
         ));
     }
-    if !summary.failover_safe {
+    if let Some(veto) = overview.member(to).and_then(|member| member.notices.veto()) {
+        remarks.push(format!("The last promotion of {to} was vetoed: {}", veto.reason));
+    } else if !summary.failover_safe {
         remarks.push(summary.summary[1].clone());
     }
     remarks
@@ -201,6 +203,7 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
             let overview = context.overview()?;
             let failure = overview.member(to).and_then(|it| it.failure_of(FailedAction::Promote));
             let reason = failure.map_or("see `baton explain`", |failure| &failure.reason);
+            let reason = reason.trim_start_matches("not promoted: ").trim_end_matches('.');
             let text =
                 format!("{to} was not promoted: {reason}. {primary} is primary; writes paused for about {pause}.");
             output::say_wrapped("", &text);

@@ -2,7 +2,7 @@
 //!
 //! Secrets never go on the command line: a program that needs one gets it in a variable.
 
-use std::io::{ErrorKind, Read, Write};
+use std::io::{ErrorKind, PipeWriter, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdin, ExitStatus, Stdio};
@@ -193,6 +193,13 @@ impl Command {
             .stderr(Stdio::piped())
             .process_group(0);
         command.spawn().map_err(|error| self.not_started(&error))
+    }
+
+    /// Starts the program in `/` and in a process group of its own, with one pipe for stdout and stderr.
+    pub(super) fn spawn_writing_to(&self, pipe: PipeWriter) -> std::io::Result<Child> {
+        let mut command = self.prepared();
+        command.stdin(Stdio::null()).stdout(pipe.try_clone()?).stderr(pipe);
+        command.current_dir("/").process_group(0).spawn()
     }
 
     /// Runs the program on this terminal, for somebody who talks to it and ends it.

@@ -15,6 +15,7 @@ pub(crate) mod passwd;
 pub(crate) mod process;
 pub(crate) mod random;
 pub(crate) mod resolve;
+pub(crate) mod script;
 pub(crate) mod signals;
 pub(crate) mod sockets;
 mod stream;

@@ -1,6 +1,6 @@
 //! Three nodes on one machine: a server on an address of its own, the agent with directories of its own, one cluster.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::thread::JoinHandle;
 
@@ -29,6 +29,7 @@ pub(crate) struct Lab {
     pub(crate) loss: Cell<&'static str>,
     pub(crate) replication: Cell<&'static str>,
     pub(crate) event_scheduler: Cell<bool>,
+    pub(crate) more_parameters: RefCell<Vec<(&'static str, String)>>,
 }
 
 impl Lab {
@@ -63,6 +64,7 @@ impl Lab {
             loss: Cell::new("never"),
             replication: Cell::new("semi-sync"),
             event_scheduler: Cell::new(false),
+            more_parameters: RefCell::default(),
         };
         for node in [N1, N2, N3] {
             lab.set_password(node, "replica");
@@ -130,9 +132,11 @@ impl Lab {
         let addresses = |other: usize| format!("{}={}", NAMES[other], self.address(node, other));
         let cluster = self.directory.path().join("cluster");
         let own = self.directory.path().join(NAMES[node]);
-        self.server(node)
-            .call()
-            .param("node_addresses", [N1, N2, N3].map(addresses).join(" "))
+        let mut call = self.server(node).call();
+        for (name, value) in self.more_parameters.borrow().iter() {
+            call = call.param(name, value);
+        }
+        call.param("node_addresses", [N1, N2, N3].map(addresses).join(" "))
             .param("replication_password_file", self.password_file(node))
             .param("loss", self.loss.get())
             .param("replication", self.replication.get())

@@ -124,6 +124,10 @@ impl LocalServer for FakeNode {
     /// No decision depends on it.
     fn report_backlog(&self, _server: &Server) {}
 
+    fn veto(&self, _: Option<&crate::mysql::state::Epoch>) -> Option<String> {
+        None
+    }
+
     fn restore_events(&self) {}
 
     fn connect(&self) -> Result<Box<dyn Database>> {

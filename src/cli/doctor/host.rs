@@ -10,11 +10,12 @@ use super::finding::Finding;
 use super::tuning;
 use crate::context::{ClusterContext, is_address};
 use crate::mysql::admin::inspect::Host;
+use crate::mysql::admin::overview::Hook;
 use crate::platform::network_config::{self, AT_BOOT};
 use crate::platform::systemd::{self, placeholder};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
-use crate::sys::{files, resolve};
+use crate::sys::{files, resolve, script};
 
 /// Units that must start at boot, and those that must not: the cluster starts the server.
 const UNITS: [(&str, bool); 5] = [
@@ -44,12 +45,22 @@ pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
     if let Some(host) = host.ok().filter(|_| has_server) {
         found.extend(host.problems.into_iter().map(Finding::critical));
         found.extend(host.peers.iter().filter_map(|(node, name)| unlisted(node, name)));
+        found.extend(host.hooks.iter().filter_map(|(hook, path)| unusable_hook(*hook, path)));
         found.extend(required_database_unit());
         found.extend(tuning::check(context));
         places.insert(0, host.datadir);
     }
     found.extend(disks(&places));
     found.into_iter().map(|finding| finding.on(&context.own_name)).collect()
+}
+
+fn unusable_hook(hook: Hook, path: &Path) -> Option<Finding> {
+    let (parameter, shown, defect) = (hook.parameter(), path.display(), script::defect(path)?);
+    let text = format!("{parameter}={shown} cannot run: {defect}");
+    Some(match hook {
+        Hook::PrePromote => Finding::critical(text + ". That vetoes every promotion of this node"),
+        Hook::PostPromote | Hook::PreDemote | Hook::PostDemote => Finding::degraded(text),
+    })
 }
 
 /// What systemd says of a unit; nothing where it does not know the unit, or does not answer.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::options;
-use super::overview::{Member, Overview};
+use super::overview::{Hook, Member, Overview};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::agent::actions::validate;
@@ -46,6 +46,8 @@ pub(crate) struct Host {
     pub(crate) peers: Vec<(String, String)>,
     /// Why a server could not start or replicate here.
     pub(crate) problems: Vec<String>,
+    /// The configured hooks.
+    pub(crate) hooks: BTreeMap<Hook, PathBuf>,
 }
 
 impl Host {
@@ -71,6 +73,7 @@ impl Host {
         Ok(Host {
             peers: others.map(|node| (node.clone(), config.address_of(node))).collect(),
             problems,
+            hooks: config.hooks,
             datadir: config.datadir,
             log: config.log,
         })

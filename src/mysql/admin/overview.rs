@@ -12,7 +12,7 @@ use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
 use crate::mysql::state::{AckerStatus, Epoch, Link, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
-    ActionFailure, Backlog, Condition, ConditionKind, Cure, FailedAction, LongTransaction, Notices,
+    ActionFailure, Backlog, Condition, ConditionKind, Cure, FailedAction, Hook, HookFailure, LongTransaction, Notices,
 };
 
 pub(crate) struct Overview {
@@ -285,7 +285,7 @@ impl Member {
 
     /// The promotion score that its next monitor will set, if it is a healthy semi-sync replica.
     pub(crate) fn next_score(&self) -> Option<i64> {
-        let is_healthy = self.acknowledges && self.condition.is_none();
+        let is_healthy = self.acknowledges && self.condition.is_none() && self.notices.veto().is_none();
         is_healthy.then_some(score::REPLICA_ACKNOWLEDGING.into())
     }
 

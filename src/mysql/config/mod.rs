@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
+use crate::mysql::state::Hook;
 use crate::ocf::env::Context;
 use crate::ocf::params::{Kind, Param, Params, Strictness, assignments};
 use credentials::{Credentials, Password, Secret, Tls};
@@ -48,6 +49,11 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("apply_stall_timeout", Kind::Time, ""),
     Param::new("hang_timeout", Kind::Time, "3s"),
     Param::new("write_timeout", Kind::Time, "5s"),
+    Param::new("pre_promote_hook", Kind::Path, ""),
+    Param::new("post_promote_hook", Kind::Path, ""),
+    Param::new("pre_demote_hook", Kind::Path, ""),
+    Param::new("post_demote_hook", Kind::Path, ""),
+    Param::new("hook_timeout", Kind::Time, "10s"),
 ];
 
 /// The parameters that decisions need.
@@ -115,6 +121,9 @@ pub(crate) struct Config {
     pub(crate) hang_timeout: Duration,
     /// How long a primary may take for a write before its monitor fails.
     pub(crate) write_timeout: Duration,
+    /// The programs of the configured hooks.
+    pub(crate) hooks: BTreeMap<Hook, PathBuf>,
+    pub(crate) hook_timeout: Duration,
     /// A parameter that is not valid, so that its default counts, or that the agent does not have.
     pub(crate) mistake: Option<String>,
 }
@@ -182,6 +191,11 @@ impl Config {
             apply_stall_timeout: params.time("apply_stall_timeout")?,
             hang_timeout: time("hang_timeout")?,
             write_timeout: time("write_timeout")?,
+            hooks: Hook::ALL
+                .into_iter()
+                .filter_map(|hook| Some((hook, path(hook.parameter())?)))
+                .collect(),
+            hook_timeout: time("hook_timeout")?,
             mistake: context.parameters(Strictness::RefuseAll).mistake(),
         })
     }

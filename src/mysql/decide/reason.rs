@@ -168,6 +168,8 @@ pub(crate) enum Reason {
     NoReport { nodes: Vec<String> },
     #[error("{0} has more transactions than this node and is promoted instead; to prevent that: baton standby {0}")]
     BetterSurvivor(String),
+    #[error("vetoed: {0}")]
+    Vetoed(String),
     #[error("this node is still applying its relay log, up to {0}; it is promoted automatically afterwards")]
     StillExecuting(Position),
     #[error("this node cannot reach {source_node}, which has transactions that it needs{how}")]

@@ -3,6 +3,8 @@
 //! All are far below Pacemaker's INFINITY of 1,000,000, with gaps that a small location preference does not bridge. The
 //! primary must own the strict maximum, or Pacemaker moves the role.
 
+use std::time::Duration;
+
 pub(crate) const PRIMARY: u32 = 100_000;
 pub(crate) const REPLICA_ACKNOWLEDGING: u32 = 50_000;
 pub(crate) const REPLICA_ASYNC: u32 = 10_000;
@@ -21,3 +23,13 @@ pub(crate) const REPLICA_STOPPED: u32 = 750;
 /// Somebody wrote on this replica, which nobody else has, or it leaves out a part. It takes over where no other node can: it still
 /// has what clients were told of, or most of that.
 pub(crate) const LAST_RESORT: u32 = 500;
+/// The pre-promote hook vetoed this node's last promotion. Each veto in a row subtracts one, so that vetoed nodes take turns.
+const VETOED: u32 = 700;
+/// How long a vetoed node is no candidate. Otherwise Pacemaker would retry it after every monitor.
+const VETO_PAUSE: Duration = Duration::from_secs(10);
+
+/// The score of a node that would have `wanted`, if its last promotions were vetoed, the latest one `age` ago.
+pub(crate) fn after_veto(wanted: u32, vetoes: u32, age: Duration) -> Option<u32> {
+    let highest = VETOED.saturating_sub(vetoes).max(LAST_RESORT + 1);
+    (age >= VETO_PAUSE).then_some(wanted.min(highest))
+}

@@ -9,6 +9,7 @@ pub(crate) mod format;
 pub(crate) mod format1;
 #[cfg(test)]
 mod format_tests;
+mod hooks;
 mod notices;
 mod record;
 mod sample;
@@ -24,6 +25,7 @@ use crate::sys::process::Process;
 pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
 pub(crate) use condition::{ActionFailure, Condition, ConditionKind, Cure, FailedAction};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};
+pub(crate) use hooks::{Hook, HookFailure};
 pub(crate) use notices::{Notices, StoppedEvent};
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role};
 pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};

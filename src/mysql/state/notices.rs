@@ -1,10 +1,14 @@
-//! What an agent publishes about its node that affects neither the service nor a failover: plain data.
+//! What an agent publishes about its node that does not affect its server: plain data.
 
 use serde::{Deserialize, Serialize};
+
+use super::hooks::{Hook, HookFailure};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Notices {
+    /// The hooks whose last run failed.
+    pub(crate) failed_hooks: Vec<HookFailure>,
     /// The server's program file, if it was replaced since the server started.
     pub(crate) replaced_binary: Option<String>,
     /// The number of events that are replica-side disabled although this node is the primary.
@@ -20,4 +24,11 @@ pub(crate) struct StoppedEvent {
     pub(crate) name: String,
     /// The statement that enables it.
     pub(crate) enable: String,
+}
+
+impl Notices {
+    /// The failure of the pre-promote hook.
+    pub(crate) fn veto(&self) -> Option<&HookFailure> {
+        self.failed_hooks.iter().find(|it| it.hook == Hook::PrePromote)
+    }
 }

@@ -20,6 +20,7 @@ mod disk;
 mod doctor;
 mod errant;
 mod fencing;
+mod hooks;
 mod interrupted;
 mod load;
 mod operated;
@@ -104,6 +105,7 @@ const TOPICS: &[&[Act]] = &[
     commands::ACTS,
     status::ACTS,
     status::MORE,
+    hooks::ACTS,
     applier::ACTS,
     rebuild::ACTS,
     interrupted::ACTS,
@@ -170,6 +172,7 @@ const VARIANTS: &[&str] = &[
     "primary-shut-down",
     "cluster-shut-down",
     "standby",
+    "hook-veto-other-node",
     "replica-in-maintenance",
     "data-gone",
     "appliers-stopped",

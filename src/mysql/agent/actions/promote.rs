@@ -15,7 +15,7 @@ use crate::mysql::decide::score;
 use crate::mysql::decide::start::risk;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::Database;
-use crate::mysql::state::{Acker, Epoch, LogFile, Record, Risk, Role, Server, Thread};
+use crate::mysql::state::{Acker, Epoch, Hook, LogFile, Record, Risk, Role, Server, Thread};
 use crate::ocf::{OcfCode, Outcome, log};
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
@@ -51,7 +51,11 @@ fn promote(resource: &Resource<'_>) -> Result<Outcome> {
     } else {
         Candidacy::alone(resource.config.policy)
     };
-    match log::phase("prove", || prove(resource, database.as_mut(), &candidacy))? {
+    let ruling = match consult_hook(resource, database.as_mut(), &candidacy)? {
+        Some(ruling) => ruling,
+        None => log::phase("prove", || prove(resource, database.as_mut(), &candidacy))?,
+    };
+    match ruling {
         Ruling::AlreadyPrimary => {}
         Ruling::Refused(reason) => {
             return Ok(Outcome::because(OcfCode::ErrGeneric, format!("not promoted: {reason}")));
@@ -69,6 +73,24 @@ enum Ruling {
     AlreadyPrimary,
     Allowed(Proof),
     Refused(Reason),
+}
+
+/// Runs the pre-promote hook before anything is changed, unless the outcome is already certain. None: the promotion may proceed.
+fn consult_hook(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candidacy) -> Result<Option<Ruling>> {
+    if !resource.config.hooks.contains_key(&Hook::PrePromote) {
+        return Ok(None);
+    }
+    let server = database.observe()?;
+    let source = resource.source_of(&server);
+    let step = next_step(&server, &resource.store.record()?, source.as_deref(), candidacy);
+    Ok(match step {
+        Promotion::AlreadyPrimary => Some(Ruling::AlreadyPrimary),
+        Promotion::Refuse(reason) => Some(Ruling::Refused(reason)),
+        _ => {
+            let veto = resource.server.veto(candidacy.epoch.as_ref());
+            veto.map(|reason| Ruling::Refused(Reason::Vetoed(reason)))
+        }
+    })
 }
 
 /// Looks, decides and acts until this server has everything that any survivor has, or cannot get it.

@@ -193,7 +193,11 @@ impl ClusterState for Host<'_> {
 
     fn set_score(&self, score: Option<u32>) -> Result<bool> {
         let is_blocked = self.blocker.borrow().is_some() && self.record()?.role == Role::Replica;
-        let score = if is_blocked { None } else { score };
+        let score = if is_blocked {
+            None
+        } else {
+            self.score_after_veto(score)?
+        };
         self.cluster
             .as_ref()
             .map_or(Ok(false), |cluster| cluster.set_score(score))

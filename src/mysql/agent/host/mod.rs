@@ -7,6 +7,7 @@ mod cluster;
 mod events;
 mod failure;
 pub(crate) mod history;
+mod hooks;
 pub(crate) mod locks;
 mod notices;
 mod rebuild;

@@ -24,6 +24,7 @@ impl Host<'_> {
             Role::Primary => self.check_events(),
             Role::Replica => Notices::default(),
         };
+        notices.failed_hooks = self.hook_failures();
         if let Liveness::Running(server) = self.liveness()? {
             notices.replaced_binary = outdated::replaced_binary(&server);
         }

@@ -12,7 +12,7 @@ use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{
     binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, stop_replication,
 };
-use crate::mysql::state::{Disk, Liveness, LogEnd, Record, Seen, Server};
+use crate::mysql::state::{Disk, Epoch, Liveness, LogEnd, Record, Seen, Server};
 use crate::ocf::log;
 
 /// Kept back to kill a server that does not become read-only.
@@ -73,6 +73,10 @@ impl LocalServer for Host<'_> {
         if let Err(error) = self.restore_event_status() {
             log::error(&format!("cannot restore the status of the scheduled events: {error}"));
         }
+    }
+
+    fn veto(&self, ended: Option<&Epoch>) -> Option<String> {
+        self.ask_hook(ended)
     }
 
     fn connect(&self) -> Result<Box<dyn Database>> {

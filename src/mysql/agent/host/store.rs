@@ -58,7 +58,7 @@ impl Host<'_> {
 }
 
 /// How long ago the file was written; none: not yet.
-fn age(path: &Path) -> Option<Duration> {
+pub(super) fn age(path: &Path) -> Option<Duration> {
     std::fs::metadata(path).ok()?.modified().ok()?.elapsed().ok()
 }
 
