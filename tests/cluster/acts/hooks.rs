@@ -13,8 +13,9 @@ const INSTALL: Words = both(
      touch /run/veto",
 );
 const ALLOW: Words = both("rm /run/veto");
-const SET: Step =
-    Cluster("crm_resource --resource db --set-parameter pre_promote_hook --parameter-value /etc/veto-hook");
+const SET: Step = Cluster(
+    "crm_resource --resource db --set-parameter pre_promote_hook --parameter-value /etc/veto-hook && crm_resource --wait",
+);
 const UNSET: Step = Cluster("crm_resource --resource db --delete-parameter pre_promote_hook");
 const REASON: &str = "/etc/veto-hook exited with status 1: storage is degraded";
 

@@ -111,10 +111,17 @@ impl Host<'_> {
         Ok(outcome)
     }
 
-    /// The failures of the hooks that are configured now.
+    /// The failures of the hooks that are configured now. Those of the others are forgotten.
     pub(super) fn hook_failures(&self) -> Vec<HookFailure> {
-        let hooks = Hook::ALL.into_iter();
-        hooks.filter_map(|hook| self.hook_failure(hook)).collect()
+        let mut failures = Vec::new();
+        for hook in Hook::ALL {
+            if self.config.hooks.contains_key(&hook) {
+                failures.extend(self.hook_failure(hook));
+            } else {
+                warn("forget a hook's failure", files::remove(&self.mark(hook.parameter())));
+            }
+        }
+        failures
     }
 
     /// The promotion score, lowered if the pre-promote hook vetoed the last attempt.
