@@ -62,7 +62,7 @@ pub(super) const ACTS: &[Act] = &[
     },
     Act {
         name: "hook-veto-other-node",
-        story: "the hook is missing on one replica: doctor says so, and after its veto the other replica takes over",
+        story: "the hook is missing on one replica: doctor says so, a switchover to it fails, and a failover avoids it",
         bound: 6,
         script: &[
             Shell(Primary, INSTALL),
