@@ -260,7 +260,7 @@ server but are trusted not to. The validate-all action does not report them.
 <parameter name="reader_attribute" required="0" reloadable="1">
 <longdesc lang="en">
 Name of a node attribute for the location rules of a reader virtual IP. It is 1 on the primary and on healthy replicas
-within max_lag, and 0 on other nodes.
+within max_lag, and 0 on other nodes. A replica that loses the connection to its primary keeps its value for max_lag.
 
 If this parameter is empty, the attribute "readable" is set only if a constraint uses it, at most one minute after the
 constraint was added. Otherwise no attribute is set, which makes failover slightly faster.

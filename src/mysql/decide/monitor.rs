@@ -16,6 +16,15 @@ pub(crate) enum Score {
     Keep,
 }
 
+/// Whether applications may read on this node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Readable {
+    Yes,
+    No,
+    /// A healthy replica has lost its source, as in every failover. Its lag is the time since then.
+    Disconnected,
+}
+
 /// What a monitor reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use]
@@ -23,8 +32,7 @@ pub(crate) struct Verdict {
     pub(crate) code: OcfCode,
     pub(crate) reason: Option<Reason>,
     pub(crate) score: Score,
-    /// Whether applications may read here.
-    pub(crate) readable: bool,
+    pub(crate) readable: Readable,
 }
 
 impl Verdict {
@@ -35,7 +43,7 @@ impl Verdict {
             code: OcfCode::Success,
             reason,
             score,
-            readable: false,
+            readable: Readable::No,
         }
     }
 
@@ -45,7 +53,7 @@ impl Verdict {
             code: OcfCode::RunningPromoted,
             reason,
             score: Score::Set(score::PRIMARY),
-            readable: true,
+            readable: Readable::Yes,
         }
     }
 
@@ -58,7 +66,7 @@ impl Verdict {
             code,
             reason: Some(reason),
             score: Score::Withdraw,
-            readable: false,
+            readable: Readable::No,
         }
     }
 }
@@ -153,7 +161,7 @@ fn writable(server: &Server, view: &View<'_>) -> Verdict {
         (Role::Primary, false) => Verdict::primary(None),
         (Role::Replica, true) => Verdict::failed(OcfCode::FailedPromoted, Reason::WritableReplica),
         (Role::Replica, false) => Verdict {
-            readable: true,
+            readable: Readable::Yes,
             ..Verdict::replica(None, Score::Withdraw)
         },
     }
@@ -245,7 +253,10 @@ fn replica(server: &Server, link: &Link, view: &View<'_>) -> Verdict {
     };
     let admins_write = (!server.fully_read_only).then_some(Reason::AdministratorsMayWrite);
     Verdict {
-        readable: link.receiver == Thread::Running,
+        readable: match link.receiver {
+            Thread::Running => Readable::Yes,
+            _ => Readable::Disconnected,
+        },
         ..Verdict::replica(admins_write.or(weakness), Score::Set(score))
     }
 }

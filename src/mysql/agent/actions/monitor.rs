@@ -13,7 +13,7 @@ use crate::mysql::agent::replication::detached::{
 };
 use crate::mysql::agent::replication::{acknowledge, survivors};
 use crate::mysql::agent::resource::Resource;
-use crate::mysql::decide::monitor::{Prospect, Score, Verdict, View, report};
+use crate::mysql::decide::monitor::{Prospect, Readable, Score, Verdict, View, report};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::decide::start::risk;
 use crate::mysql::state::{Answer, Disk, Epoch, Record, Risk, Role, Seen, Server, ThreadError};
@@ -280,20 +280,18 @@ fn cannot_follow(seen: &Seen, record: &Record, epoch: Option<&Epoch>, error: &Er
     })
 }
 
-/// Writes what is wrong, whether applications may read here, and the score; returns the outcome.
+/// Writes what is wrong, the score, and whether applications may read here; returns the outcome.
 fn publish(resource: &Resource<'_>, verdict: Verdict) -> Outcome {
     let condition = verdict.reason.as_ref().map(Reason::condition);
-    let told = resource
-        .cluster
-        .publish_condition(condition.as_ref())
-        .and_then(|()| resource.cluster.set_readable(verdict.readable));
-    // Last, also if the rest failed: Pacemaker acts on it at once.
+    let told = resource.cluster.publish_condition(condition.as_ref());
+    // After the condition, also if that failed: Pacemaker acts on it at once.
     let scored = match verdict.score {
         Score::Set(score) => resource.cluster.set_score(Some(score)).map(drop),
         Score::Withdraw => withdraw_score(resource, verdict.reason.as_ref()),
         Score::Keep => Ok(()),
     };
-    match scored.and(told) {
+    // After the score, because a failover waits for that, and would be recalculated if this came just before it.
+    match scored.and(told).and(publish_readable(resource, verdict.readable)) {
         Ok(()) => outcome(verdict),
         Err(error) => {
             let outcome = outcome(unasked(verdict, &error));
@@ -301,6 +299,19 @@ fn publish(resource: &Resource<'_>, verdict: Verdict) -> Outcome {
             outcome
         }
     }
+}
+
+/// A disconnected replica keeps its attribute for `max_lag`. Otherwise it would lose its readers in every failover, and the change
+/// would abort the transition that promotes it.
+fn publish_readable(resource: &Resource<'_>, readable: Readable) -> Result<()> {
+    let is_disconnected = readable == Readable::Disconnected;
+    let duration = resource
+        .store
+        .unchanged_for("disconnected", &is_disconnected.to_string());
+    if is_disconnected && duration.is_ok_and(|duration| duration < resource.config.policy.max_lag) {
+        return Ok(());
+    }
+    resource.cluster.set_readable(readable == Readable::Yes)
 }
 
 /// For the score alone, Pacemaker promotes another node, and kills the monitor of this primary before it demotes it. If it

@@ -152,7 +152,10 @@ fn a_replica_that_lost_its_primary_keeps_its_score() {
     });
     let orphaned = look(&seen(lost), Role::Replica);
     assert_eq!((orphaned.code, orphaned.score), (OcfCode::Success, connected.score));
-    assert!(connected.readable && !orphaned.readable);
+    assert_eq!(
+        (connected.readable, orphaned.readable),
+        (Readable::Yes, Readable::Disconnected)
+    );
 }
 
 #[test]
@@ -169,7 +172,7 @@ fn a_replica_stopped_by_a_duplicate_key_is_degraded_and_not_promotable() {
     let verdict = look(&seen(broken), Role::Replica);
     assert_eq!(
         (verdict.code, verdict.score, verdict.readable),
-        (OcfCode::Success, Score::Withdraw, false)
+        (OcfCode::Success, Score::Withdraw, Readable::No)
     );
     assert!(
         verdict
