@@ -300,6 +300,7 @@ impl ClusterContext {
             constraint.name == "rsc_colocation"
                 && constraint.text("with-rsc") == self.resource.top
                 && PROMOTED.contains(&role)
+                && !constraint.text("score").starts_with('-')
         });
         let following: Vec<&str> = follow.map(|constraint| constraint.text("rsc")).collect();
         let mut resources = self.configuration.resources();

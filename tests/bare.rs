@@ -9,6 +9,8 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
+#[path = "bare/addresses.rs"]
+mod addresses;
 #[path = "bare/backup.rs"]
 mod backup;
 #[path = "bare/data.rs"]

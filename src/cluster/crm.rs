@@ -37,6 +37,13 @@ pub(crate) enum Object {
         resource: String,
         node: String,
     },
+    /// Adds a score for a resource on the nodes whose attributes match the condition.
+    Rule {
+        id: String,
+        resource: String,
+        score: String,
+        condition: String,
+    },
     Properties(Pairs),
     ResourceDefaults(Pairs),
 }
@@ -91,6 +98,12 @@ impl fmt::Display for Object {
             Object::Ban { id, resource, node } => {
                 write!(f, "location {id} {resource} resource-discovery=never -inf: {node}")
             }
+            Object::Rule {
+                id,
+                resource,
+                score,
+                condition,
+            } => write!(f, "location {id} {resource} rule {score}: {condition}"),
             Object::Properties(pairs) => f.write_str(&list("property", pairs)),
             Object::ResourceDefaults(pairs) => f.write_str(&list("rsc_defaults", pairs)),
         }

@@ -7,7 +7,7 @@ pub(crate) mod configuration;
 pub(crate) mod corosync;
 pub(crate) mod crm;
 mod published;
-mod readers;
+pub(crate) mod readers;
 pub(crate) mod status;
 pub(crate) mod timeline;
 mod tools;

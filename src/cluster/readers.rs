@@ -1,15 +1,28 @@
 //! The node attribute that tells location rules where applications may read.
 
 use super::Cluster;
-use super::configuration::Configuration;
+use super::configuration::{Configuration, Resource};
 use super::published::Published;
 use crate::error::Result;
 use crate::ocf::log;
 
 /// Set only if a constraint uses it: each change of an attribute makes Pacemaker recalculate, which delays a failover.
-const DEFAULT: &str = "readable";
+pub(crate) const DEFAULT: &str = "readable";
 /// The cache key for whether one does. It cannot be the name of an attribute.
 const IS_USED: &str = "a constraint uses readable";
+
+/// The attribute that the agent of this database sets.
+pub(crate) fn attribute(database: &Resource) -> &str {
+    let configured = database.parameters.get("reader_attribute");
+    configured
+        .filter(|name| !name.is_empty())
+        .map_or(DEFAULT, String::as_str)
+}
+
+/// Makes this node's next monitor check again whether a constraint uses the default attribute.
+pub(crate) fn recheck(database: &Resource) -> Result<()> {
+    Published::load(&database.id).forget(IS_USED)
+}
 
 impl Cluster {
     /// `configured` is the value of the parameter `reader_attribute`.

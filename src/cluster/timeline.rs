@@ -75,6 +75,8 @@ const RULES: &[Rule] = &[
     ),
     rule(&["pacemaker-fenced", "Operation 'off' targeting {node}"], "fenced", ""),
     rule(&["baton-mysql({db})", "Pacemaker is demoting {node}"], "demoting", ""),
+    // Writes do not wait for the reader virtual IP.
+    rule(&["baton-floating-ip(db-reader-ip)"], "", ""),
     rule(&["baton-floating-ip(", "stop ended with "], "address down", ""),
     rule(&["Result of demote operation for {db} on "], "demoted", ""),
     rule(&["phase kill server: "], "demoted", "server killed, "),

@@ -8,6 +8,7 @@ pub(crate) mod failover;
 mod hooks;
 pub(crate) mod notices;
 pub(crate) mod problems;
+pub(crate) mod readers;
 mod server_problems;
 pub(crate) mod service;
 pub(crate) mod summary;

@@ -49,6 +49,7 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
             found.extend(status.nodes.iter().filter_map(absent));
             found.extend(unreadable_state(context));
             found.extend(missing_addresses(context, now.1));
+            found.extend(super::readers::stopped(context, now.1));
             found.extend(server_problems::all(context, status, overview, now));
             found.extend(status.nodes.iter().filter_map(|node| idle(context, overview, node)));
             found.extend(other_resources(context, status));
@@ -165,7 +166,7 @@ fn accepted_loss(context: &ClusterContext, overview: &Overview) -> Option<Proble
 
 /// Constraints from crm_resource --move or --ban.
 fn leftover_constraints(context: &ClusterContext) -> Vec<Problem> {
-    let addresses = context.addresses();
+    let addresses = [context.addresses(), super::readers::addresses(context)].concat();
     let is_ours = |rsc: &str| context.resource.is_called(rsc) || addresses.iter().any(|address| address.is_called(rsc));
     let mut found = Vec::new();
     for constraint in context.configuration.constraints() {

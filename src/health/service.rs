@@ -111,7 +111,7 @@ pub(super) fn headline(context: &ClusterContext, overview: &Overview, service: S
             if !ips.is_empty() {
                 text += &format!(" and serves {}", ips.join(", "));
             }
-            text + "."
+            text + "." + &super::readers::describe(context)
         }
         Service::CommitsBlocked => format!("{primary} is primary, but its commits are blocked."),
         Service::NoVirtualIp => format!("{primary} is primary, but does not have the virtual IP."),

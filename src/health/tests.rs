@@ -93,6 +93,24 @@ fn every_healthy_replica_is_a_successor_even_before_its_score_is_set() {
 }
 
 #[test]
+fn a_reader_virtual_ip_is_not_expected_on_the_primary() {
+    let reader = r#"<primitive id="reads" class="ocf" provider="baton" type="floating-ip">
+        <instance_attributes><nvpair name="ip" value="192.0.2.101"/></instance_attributes></primitive></resources><constraints>
+        <rsc_location rsc="reads"><rule><expression attribute="readable"/></rule></rsc_location>
+        <rsc_colocation rsc="reads" with-rsc="db-clone" with-rsc-role="Promoted" score="-100"/></constraints>"#;
+    let (mut context, overview) = cluster_with(PAIR, ("</resources><constraints/>", reader));
+    has_problem(&summarize(&context, &overview), "192.0.2.101 is not running", "crm_mon");
+    context.cluster.as_mut().unwrap().instances.push(Instance {
+        resource: "reads".to_owned(),
+        nodes: vec!["n2".to_owned()],
+        ..Instance::default()
+    });
+    let summary = summarize(&context, &overview);
+    assert_eq!((summary.state, summary.service), (Health::Fine, Service::Available));
+    assert!(summary.summary[0].ends_with(" n2 serves reads at 192.0.2.101."));
+}
+
+#[test]
 fn blocked_commits_are_critical() {
     let (context, mut overview) = cluster(PAIR);
     overview.members[0].stalled = true;

@@ -56,6 +56,13 @@ fn a_failover_is_timed_from_the_failure_to_the_virtual_ip() {
 }
 
 #[test]
+fn without_a_virtual_ip_for_writes_the_downtime_ends_with_the_promotion() {
+    let reader = ADDRESS.replace("db-ip", "db-reader-ip");
+    let log = [(10, WITHDRAWN), (11, REPORTED), (12, PROMOTED), (14, &reader)];
+    assert_eq!(promotion_in(&log, true).downtime(), Some(Duration::from_secs(2)));
+}
+
+#[test]
 fn an_earlier_move_or_an_abandoned_request_is_not_the_beginning() {
     let lost_replica = "pacemaker-controld [3] (update_peer_state_iter) notice: Node n3 state is now lost | nodeid=3";
     let earlier_move = [

@@ -18,6 +18,8 @@ pub(crate) mod server;
 mod state;
 pub(crate) mod stored;
 
+pub(crate) use decide::score;
+
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;

@@ -29,6 +29,7 @@ use crate::mysql::admin::provision::AdminLogin;
 use crate::output::{self, Colour};
 use crate::platform::deb::Package;
 use crate::sys::deadline::Deadline;
+use crate::sys::parallel::at_once;
 use crate::sys::{clock, random};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -104,17 +105,14 @@ fn build(
     }
     require_devices(&spec)?;
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();
-    let has_new_vip = matches!(
-        spec.mode,
-        Mode::Create | Mode::Adopt { .. } | Mode::Reconfigure { old_vip: Some(_), .. }
-    );
-    let vip_in_use = has_new_vip && node::is_in_use(spec.vip.addr());
+    let in_use = at_once(&spec.vips.new_ips(), |ip| node::is_in_use(*ip).then_some(*ip));
+    let in_use = Vec::from_iter(in_use.into_iter().flatten());
     loop {
         let facts = gather_facts(&session, &spec, login.as_ref())?;
         if is_interactive && ask_for_source(&mut spec, &facts, &mut login)? {
             continue;
         }
-        let layout = match Layout::new(&spec, &facts, vip_in_use) {
+        let layout = match Layout::new(&spec, &facts, &in_use) {
             Ok(layout) => layout,
             Err(problems) => return Ok(refuse(&problems)),
         };
@@ -175,7 +173,7 @@ fn gather_facts(session: &Session, spec: &ClusterSpec, login: Option<&AdminLogin
         second_link: spec.second_link,
         fence_agents: spec.devices.iter().map(|device| device.agent.clone()).collect(),
         login: login.cloned(),
-        ..Query::new(&spec.nodes, spec.vip.addr())
+        ..Query::new(&spec.nodes, spec.vips.ips())
     })?;
     let database_nodes = &mut facts[..spec.database_nodes().len()];
     if let Ok((_, server)) = source::choose(spec, database_nodes) {
@@ -223,7 +221,7 @@ fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin
         files.secrets.push((CA_KEY_FILE, authority.key().into_bytes()));
         files.ca_certificate = authority.certificate()?;
         for member in &layout.members {
-            let certificate = authority.issue(&member.name, &[member.address, spec.vip.addr()])?;
+            let certificate = authority.issue(&member.name, &[vec![member.address], spec.vips.ips()].concat())?;
             files.certificates.insert(member.name.clone(), certificate);
         }
     }

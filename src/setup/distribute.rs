@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use super::apply::executor::confirm_and_run;
 use super::facts::server_files::File;
 use super::names;
-use super::options::vips;
 use super::plan::change::Change;
 use super::plan::step::{Action, Phase, Step};
 use super::secrets::Authority;
 use super::session::Session;
 use super::spec::CA_FILE;
+use super::vips::Vips;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -77,7 +77,7 @@ pub(crate) fn renew_certificates(context: &mut ClusterContext, yes: bool) -> Res
     let mut changes = Vec::new();
     for node in &nodes {
         let mut addresses = names::lookup(node);
-        addresses.extend(vips(context).iter().map(|vip| vip.addr()));
+        addresses.extend(Vips::of(context).ips());
         let mut own = Change::certificates(&authority.certificate()?, &authority.issue(node, &addresses)?);
         own.push(Change::ReloadCertificate(context.resource.parameters.clone()));
         changes.push((node.clone(), own));

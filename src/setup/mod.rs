@@ -18,6 +18,7 @@ mod session;
 mod spec;
 mod task;
 mod timing;
+mod vips;
 
 pub(crate) use build::{add, setup};
 pub(crate) use distribute::{apply_config, renew_certificates};

@@ -9,8 +9,9 @@ use ipnet::IpNet;
 use super::facts::node::corosync_conf;
 use super::fence::{self, FenceDevice};
 use super::names::Names;
-use super::spec::{ClusterSpec, Mode, Sbd, VIP_RESOURCE};
+use super::spec::{ClusterSpec, Mode, Sbd};
 use super::timing::Timing;
+use super::vips::Vips;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::Pairs;
 use crate::context::{ClusterContext, PATIENT};
@@ -27,8 +28,14 @@ pub(crate) struct SetupOptions {
     #[arg(required_unless_present = "adopt", value_name = "NODE")]
     nodes: Vec<String>,
     /// The virtual IP that applications connect to, with its prefix length; it follows the primary
-    #[arg(long, value_name = "IP/PREFIX", required_unless_present = "adopt")]
+    #[arg(long, value_name = "IP/PREFIX")]
     address: Option<String>,
+    /// A second virtual IP for read traffic; it runs on a healthy replica, or on the primary if there is none
+    #[arg(long, value_name = "IP/PREFIX", conflicts_with = "adopt")]
+    reader_address: Option<String>,
+    /// Use no virtual IP: applications find the primary through a proxy or a DNS name
+    #[arg(long, conflicts_with_all = ["address", "reader_address", "adopt"])]
+    without_address: bool,
     /// An extra node that votes for quorum but runs no database
     #[arg(long, value_name = "NODE")]
     witness: Option<String>,
@@ -122,23 +129,22 @@ impl SetupOptions {
     }
 
     fn listed_nodes(&self, cluster: Option<&ClusterContext>, names: &Names) -> Result<ClusterSpec> {
-        let text = self.address.as_deref().unwrap_or_default();
-        let vip = text.parse::<IpNet>().ok().filter(|vip| vip.prefix_len() > 0);
-        let expected = "an IP address with its prefix length, such as 192.0.2.100/24";
-        let vip = vip.ok_or_else(|| Error::parameter("--address", text, expected))?;
+        if self.address.is_none() && !self.without_address {
+            let message = "no virtual IP is given: add --address IP/PREFIX, or --without-address if the network cannot move an \
+                           address between nodes (see docs/load-balancing.md)";
+            return Err(Error::State(message.to_owned()));
+        }
         if let [only] = &self.nodes[..] {
             return Err(Error::parameter("NODE", only, "at least two database servers"));
         }
-        let mode = match cluster.and_then(|context| Some((context, context.primary()?))) {
-            None => Mode::Create,
-            Some((context, primary)) => Mode::Reconfigure {
-                primary,
-                old_vip: replaced_vip(context, vip.addr())?,
-            },
+        let (mode, vips) = match cluster.and_then(|context| Some((context, context.primary()?))) {
+            None => (Mode::Create, Vips::default()),
+            Some((context, primary)) => (Mode::Reconfigure { primary }, Vips::of(context)),
         };
+        let vips = vips.request(self.address.as_deref(), self.reader_address.as_deref())?;
         let mut spec = self
             .common
-            .spec(mode, self.nodes.clone(), self.witness.clone(), vip, names)?;
+            .spec(mode, self.nodes.clone(), self.witness.clone(), vips, names)?;
         spec.data_from = self.data_from.as_ref().map(|node| names.host_name(node));
         spec.node_ids = corosync_conf()?.node_ids();
         if cluster.is_some_and(ClusterContext::has_watchdogs) {
@@ -172,7 +178,7 @@ impl SetupOptions {
         }
         let mut spec = self
             .common
-            .spec(mode(primary.clone()), nodes.clone(), None, current_vip(context)?, names)?;
+            .spec(mode(primary.clone()), nodes.clone(), None, Vips::of(context), names)?;
         spec.node_ids = nodes.into_iter().zip(1..).collect();
         spec.data_from = Some(primary);
         let switches = ["stonith-enabled", "fencing-enabled"].map(|name| context.configuration.option(name));
@@ -191,9 +197,7 @@ impl AddOptions {
         let (mut nodes, mut witness): (Vec<_>, Vec<_>) = others.partition(|name| database_nodes.contains(name));
         nodes.push(node.clone());
         let mode = Mode::Add { primary, node };
-        let mut spec = self
-            .common
-            .spec(mode, nodes, witness.pop(), current_vip(context)?, names)?;
+        let mut spec = self.common.spec(mode, nodes, witness.pop(), Vips::of(context), names)?;
         spec.node_ids = node_ids;
         if context.has_watchdogs() {
             (spec.sbd, spec.timing) = (Sbd::AlreadyEnabled, watchdog_timing(context));
@@ -208,7 +212,7 @@ impl CommonOptions {
         mode: Mode,
         mut nodes: Vec<String>,
         witness: Option<String>,
-        vip: IpNet,
+        vips: Vips,
         names: &Names,
     ) -> Result<ClusterSpec> {
         nodes.extend(witness.clone());
@@ -243,7 +247,7 @@ impl CommonOptions {
             witness: witness.map(|node| names.host_name(&node)),
             node_ids: BTreeMap::new(),
             addresses: names.addresses.clone(),
-            vip,
+            vips,
             second_link: self.second_link.map(|network| network.trunc()),
             timing: Timing::Production,
             data_from: None,
@@ -285,46 +289,6 @@ pub(super) fn own_members() -> Result<BTreeMap<String, usize>> {
         return Err(Error::State(message.to_owned()));
     }
     Ok(ids)
-}
-
-/// The virtual IPs that follow the primary.
-pub(super) fn vips(context: &ClusterContext) -> Vec<IpNet> {
-    let parse = |resource: &Resource| {
-        let ip: IpAddr = resource.parameters.get("ip")?.parse().ok()?;
-        let prefix = resource
-            .parameters
-            .get("cidr_netmask")
-            .and_then(|text| text.parse().ok());
-        Some(
-            prefix
-                .and_then(|prefix| IpNet::new(ip, prefix).ok())
-                .unwrap_or(ip.into()),
-        )
-    };
-    context.addresses().iter().filter_map(parse).collect()
-}
-
-fn current_vip(context: &ClusterContext) -> Result<IpNet> {
-    vips(context).first().copied().ok_or_else(|| {
-        let top = &context.resource.top;
-        Error::State(format!(
-            "no virtual IP is colocated with the promoted role of {top}: see docs/manual-setup.md"
-        ))
-    })
-}
-
-fn replaced_vip(context: &ClusterContext, wanted: IpAddr) -> Result<Option<String>> {
-    let vips = vips(context);
-    if vips.is_empty() || vips.iter().any(|vip| vip.addr() == wanted) {
-        return Ok(None);
-    }
-    let current = Vec::from_iter(vips.iter().map(|vip| vip.addr().to_string())).join(", ");
-    match &context.addresses()[..] {
-        [only] if only.id == VIP_RESOURCE => Ok(Some(current)),
-        _ => Err(Error::State(format!(
-            "this cluster has the virtual IPs {current}: pass one of them to --address, and change them with crm or pcs"
-        ))),
-    }
 }
 
 fn adoptable_resource(configuration: &Configuration) -> Result<Resource> {

@@ -1,19 +1,19 @@
 //! `baton remove NODE` and `baton remove --all`.
 
-use std::net::Ipv4Addr;
 use std::path::Path;
 
 use super::apply::executor::confirm_and_run;
 use super::facts::node::{NodeFacts, Query, corosync_conf};
-use super::options::{own_members, vips};
+use super::options::own_members;
 use super::plan::access::node_addresses;
 use super::plan::checks::LEAVE_BY_HAND;
 use super::plan::removal::Removal;
 use super::session::{self, Session};
 use super::task::Task;
+use super::vips::Vips;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
-use crate::health::Health;
+use crate::health::{Health, readers};
 use crate::output;
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::{sbd, systemd};
@@ -25,10 +25,8 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
         context,
         &[&remaining[..], is_online.then(|| node.to_owned()).as_slice()].concat(),
     )?;
-    let vip = vips(context)
-        .first()
-        .map_or(Ipv4Addr::LOCALHOST.into(), |vip| vip.addr());
-    let facts = session.facts(&Query::new(&remaining, vip))?;
+    let vips = Vips::of(context).ips();
+    let facts = session.facts(&Query::new(&remaining, vips.clone()))?;
     let removal = removal(context, &facts)?;
     let mut firewalls = Vec::new();
     for other in &facts {
@@ -37,7 +35,7 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
                 other.node.clone(),
                 Firewall {
                     port: removal.port,
-                    nodes: node_addresses(&facts, vip),
+                    nodes: node_addresses(&facts, &vips),
                     clients,
                 },
             ));
@@ -122,11 +120,14 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
             return Ok(Health::Degraded);
         }
     }
-    let vips = vips(context);
-    let mut notes = vec![format!(
-        "There is no automatic failover afterwards. Add the virtual IP to the network configuration of {local}."
-    )];
-    let addresses = context.addresses();
+    let vips = Vips::of(context).all();
+    let mut notes = vec!["There is no automatic failover afterwards.".to_owned()];
+    for vip in &vips {
+        notes.push(format!(
+            "Add the virtual IP {vip} to the network configuration of {local}."
+        ));
+    }
+    let addresses = [context.addresses(), readers::addresses(context)].concat();
     for other in context.configuration.resources() {
         let is_vip = addresses.iter().any(|address| address.id == other.id);
         if other.id != context.resource.id && !is_vip && !other.agent.starts_with("stonith:") {
@@ -140,8 +141,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
             firewall::RULES
         ));
     }
-    let vip = Ipv4Addr::LOCALHOST.into();
-    let facts = session.facts(&Query::new(&members, vip))?;
+    let facts = session.facts(&Query::new(&members, Vec::new()))?;
     let steps = removal(context, &facts)?.whole_cluster(&vips, context.has_watchdogs());
     confirm_and_run(
         &session,

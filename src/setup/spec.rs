@@ -7,6 +7,7 @@ use ipnet::IpNet;
 
 use super::fence::FenceDevice;
 use super::timing::Timing;
+use super::vips::Vips;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
 
@@ -23,7 +24,6 @@ pub(crate) const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
 pub(crate) const ACCOUNT_SCRIPT: &str = "/var/lib/baton/application-users.sql";
 /// The operating system's user for the server.
 pub(crate) const SERVER_USER: &str = "mysql";
-pub(crate) const VIP_RESOURCE: &str = "db-ip";
 
 #[derive(Debug, Clone)]
 pub(crate) enum Mode {
@@ -42,8 +42,6 @@ pub(crate) enum Mode {
     /// `baton setup` is rerun on its own cluster, to resume or to change options.
     Reconfigure {
         primary: String,
-        /// The current virtual IP, if it is to be replaced.
-        old_vip: Option<String>,
     },
     Add {
         primary: String,
@@ -85,7 +83,7 @@ pub(crate) struct ClusterSpec {
     pub(crate) node_ids: BTreeMap<String, usize>,
     /// Where the nodes were reached that were named by something other than their host name.
     pub(crate) addresses: BTreeMap<String, IpAddr>,
-    pub(crate) vip: IpNet,
+    pub(crate) vips: Vips,
     /// The network of a second Corosync link.
     pub(crate) second_link: Option<IpNet>,
     pub(crate) timing: Timing,

@@ -50,7 +50,7 @@ fn a_pair_with_keepalived_becomes_a_cluster() {
 }
 
 /// A cluster as the manual of `ocf:heartbeat:mariadb` has it, without fencing.
-const OTHER_CLUSTER: &str = r#"
+pub(super) const OTHER_CLUSTER: &str = r#"
     set -e
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends corosync pacemaker pacemaker-cli-utils crmsh \
         resource-agents bc >/dev/null
@@ -66,7 +66,7 @@ const OTHER_CLUSTER: &str = r#"
     printf "totem {\n version: 2\n cluster_name: shop\n ip_version: ipv4\n }\n quorum {\n provider: corosync_votequorum\n two_node: 1\n }\n
         nodelist {\n $node $node }\n" 1 1 1 2 2 2 >/etc/corosync/corosync.conf
     systemctl enable --now corosync pacemaker"#;
-const OTHER_AGENT: &str = r#"crm --force configure load update - <<END
+pub(super) const OTHER_AGENT: &str = r#"crm --force configure load update - <<END
 property stonith-enabled=false
 primitive sql ocf:heartbeat:mariadb params binary=/usr/sbin/mariadbd client_binary=mariadb node_list="n1 n2" \
     replication_user=copy replication_passwd=copy additional_parameters="--max-connections=222 --wait-timeout=99" \

@@ -2,6 +2,8 @@
 //!
 //! All are far below Pacemaker's INFINITY of 1,000,000, with gaps that a small location preference does not bridge. The
 //! primary must own the strict maximum, or Pacemaker moves the role.
+//!
+//! The location rule of a reader virtual IP contains the two scores of a healthy replica, so existing clusters depend on them.
 
 use std::time::Duration;
 

@@ -3,9 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
+use ipnet::IpNet;
+
 use super::files as written;
 use super::pacemaker;
-use crate::cluster::corosync;
+use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision;
 use crate::mysql::admin::tuning::Tuning;
@@ -37,11 +39,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Units(verb, units) => verb.apply(units),
         Change::Sync => run(&Command::new("sync")),
         Change::RemoveStaticVip(vip, path) => interfaces::release(*vip, path),
-        Change::AddVip(vip) => {
-            let start = Command::new(install::FLOATING_IP).args(["start"]);
-            let start = start.variable("OCF_RESKEY_ip", &vip.addr().to_string());
-            run(&start.variable("OCF_RESKEY_cidr_netmask", &vip.prefix_len().to_string()))
-        }
+        Change::AddVip(vip) => add_vip(*vip),
         Change::ValidateOptions(parameters) => match provision::rejection(parameters)? {
             Some(errors) => Err(Error::State(format!(
                 "the server would not start with this configuration: {errors}"
@@ -79,6 +77,8 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::DeleteNode(node) => pacemaker::delete_node(node),
         Change::DeleteNodeResources(node) => pacemaker::delete_node_resources(node),
         Change::RemoveManualFencing => pacemaker::remove_manual_fencing(),
+        Change::EnableReaderAttribute => readers::recheck(resource),
+        Change::AwaitVips => pacemaker::await_vips(),
         Change::StartDatabase { configuration, .. } | Change::ReplaceClone(_, configuration) => {
             pacemaker::load(configuration).and_then(|()| pacemaker::await_promotion())
         }
@@ -91,6 +91,12 @@ pub(super) fn apply(change: &Change) -> Result<()> {
 
 fn run(command: &Command) -> Result<()> {
     command.output(Deadline::after(COMMAND_LIMIT)).map(drop)
+}
+
+fn add_vip(vip: IpNet) -> Result<()> {
+    let start = Command::new(install::FLOATING_IP).args(["start"]);
+    let start = start.variable("OCF_RESKEY_ip", &vip.addr().to_string());
+    run(&start.variable("OCF_RESKEY_cidr_netmask", &vip.prefix_len().to_string()))
 }
 
 /// Makes a running system pick up a file that was written or removed.

@@ -89,9 +89,9 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
         }
         Change::Ban(node) if !pacemaker::is_banned(node)? => vec![Change::Unban(node.clone())],
         Change::Standby(node) if !pacemaker::is_in_standby(node)? => vec![Change::Unstandby(node.clone())],
-        Change::StartDatabase { held_vip, .. } => [Change::DeleteResources]
+        Change::StartDatabase { held_vips, .. } => [Change::DeleteResources]
             .into_iter()
-            .chain(held_vip.map(Change::AddVip))
+            .chain(held_vips.iter().copied().map(Change::AddVip))
             .collect(),
         Change::StopClone(id) => vec![Change::RestoreClone(id.clone())],
         Change::ReplaceClone(id, _) => vec![Change::StopClone(id.clone())],

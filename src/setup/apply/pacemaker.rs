@@ -9,9 +9,11 @@ use crate::cluster::crm::{self, Object};
 use crate::cluster::status::Status;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
+use crate::health::readers;
 use crate::health::summary::summarize;
 use crate::mysql::admin::overview::{FailedAction, Member};
 use crate::mysql::admin::provision;
+use crate::mysql::score::{REPLICA_ACKNOWLEDGING, REPLICA_ASYNC};
 use crate::ocf::env::Env;
 use crate::setup::fence::FenceDevice;
 use crate::setup::plan::change::ADOPTED_RESOURCE;
@@ -135,7 +137,7 @@ fn crmsh(crm: Command, configuration: &[Object]) -> Result<()> {
     )))
 }
 
-/// Waits until clients can write to this node through the virtual IP.
+/// Waits until clients can write to this node, through the virtual IP if there is one.
 pub(super) fn await_promotion() -> Result<()> {
     let mut context = context()?;
     let (node, mut problems) = (context.own_name.clone(), String::new());
@@ -157,6 +159,36 @@ pub(super) fn await_promotion() -> Result<()> {
         Ok((is_writable && context.primary().as_ref() == Some(&node)).then_some(()))
     });
     promoted.map_err(|error| Error::State(format!("{error}{problems}")))
+}
+
+pub(super) fn await_vips() -> Result<()> {
+    let mut context = context()?;
+    let waiting_for = "the virtual IPs to start (see `baton status`)";
+    Deadline::after(PROMOTION_LIMIT).poll(waiting_for, INTERVAL, || {
+        // Until Pacemaker has restarted a changed resource, its status is that of the old address.
+        context.await_idle(PATIENT);
+        context.refresh()?;
+        Ok(context
+            .primary()
+            .filter(|primary| vips_are_placed(&context, primary))
+            .map(drop))
+    })
+}
+
+fn vips_are_placed(context: &ClusterContext, primary: &str) -> bool {
+    let is_healthy = |node: &String| {
+        matches!(
+            context.score(node).map(u32::try_from),
+            Some(Ok(REPLICA_ACKNOWLEDGING | REPLICA_ASYNC))
+        )
+    };
+    let has_replica = context
+        .nodes()
+        .iter()
+        .any(|node| is_healthy(node) && readers::is_readable(context, node));
+    let is_placed =
+        |address: &Resource| readers::holder(context, address).is_some_and(|node| node != primary || !has_replica);
+    context.addresses_are_on(primary) && readers::addresses(context).iter().all(is_placed)
 }
 
 pub(super) fn delete_resources() -> Result<()> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
@@ -28,17 +28,17 @@ const LOOKUP_LIMIT: Duration = Duration::from_secs(5);
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Query {
     pub(crate) nodes: Vec<String>,
-    pub(crate) vip: IpAddr,
+    pub(crate) vips: Vec<IpAddr>,
     pub(crate) second_link: Option<IpNet>,
     pub(crate) fence_agents: Vec<String>,
     pub(crate) login: Option<AdminLogin>,
 }
 
 impl Query {
-    pub(crate) fn new(nodes: &[String], vip: IpAddr) -> Query {
+    pub(crate) fn new(nodes: &[String], vips: Vec<IpAddr>) -> Query {
         Query {
             nodes: nodes.to_vec(),
-            vip,
+            vips,
             second_link: None,
             fence_agents: Vec::new(),
             login: None,
@@ -68,13 +68,13 @@ pub(crate) struct NodeFacts {
     pub(crate) missing_fence_agents: Vec<String>,
     /// How it resolves the node names.
     pub(crate) peers: BTreeMap<String, IpAddr>,
-    /// Its addresses in the family of the virtual IP.
+    /// Its addresses in the families of the virtual IPs; all of them in a cluster without one.
     pub(crate) addresses: Vec<IpNet>,
     /// Its address in the network of the second link.
     pub(crate) second_address: Option<IpAddr>,
-    /// The lines that configure the virtual IP at boot, and whether setup can remove each.
-    pub(crate) static_vip: Vec<(Place, bool)>,
-    /// keepalived manages the virtual IP, or would after a reboot.
+    /// The lines that configure a virtual IP at boot, and whether setup can remove each.
+    pub(crate) static_vip: Vec<(IpAddr, Place, bool)>,
+    /// keepalived manages a virtual IP, or would after a reboot.
     pub(crate) keepalived: bool,
     /// The active units that stop together with the database unit.
     pub(crate) dependents: Vec<String>,
@@ -143,19 +143,7 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     for node in &query.nodes {
         facts.peers.extend(lookup(node).map(|ip| (node.clone(), ip)));
     }
-    for (ip, prefix) in floating_ip::present(query.vip)? {
-        facts.addresses.extend(IpNet::new(ip, prefix));
-    }
-    if let Some(network) = query.second_link {
-        let mut own = floating_ip::present(network.addr())?.into_iter().map(|(ip, _)| ip);
-        facts.second_address = own.find(|ip| network.contains(ip) && *ip != query.vip);
-    }
-    for place in network_config::find(query.vip, AT_BOOT) {
-        let is_removable = interfaces::edited(query.vip, &place.path).is_some();
-        facts.static_vip.push((place, is_removable));
-    }
-    facts.keepalived = network_config::find(query.vip, BY_KEEPALIVED).next().is_some()
-        && (systemd::is_enabled(systemd::KEEPALIVED) || process::named("keepalived").is_some());
+    gather_addresses(query, &mut facts)?;
     if let Some(server) = &facts.server {
         facts.dependents = systemd::active_dependents(server.product.unit())?;
         facts.unit_commands = systemd::custom_commands()?;
@@ -167,6 +155,34 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     }
     facts.unix_millis = i64::try_from(clock::unix_millis()).unwrap_or_default();
     Ok(facts)
+}
+
+fn gather_addresses(query: &Query, facts: &mut NodeFacts) -> Result<()> {
+    for family in [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()] {
+        let is_in_family = |ip: &IpAddr| ip.is_ipv4() == family.is_ipv4();
+        if query.vips.is_empty() || query.vips.iter().any(is_in_family) {
+            // A kernel without IPv6 answers with the addresses of all families.
+            let own = floating_ip::present(family)?
+                .into_iter()
+                .filter(|(ip, _)| is_in_family(ip));
+            facts
+                .addresses
+                .extend(own.flat_map(|(ip, prefix)| IpNet::new(ip, prefix)));
+        }
+    }
+    if let Some(network) = query.second_link {
+        let mut own = floating_ip::present(network.addr())?.into_iter().map(|(ip, _)| ip);
+        facts.second_address = own.find(|ip| network.contains(ip) && !query.vips.contains(ip));
+    }
+    for &vip in &query.vips {
+        for place in network_config::find(vip, AT_BOOT) {
+            let is_removable = interfaces::edited(vip, &place.path).is_some();
+            facts.static_vip.push((vip, place, is_removable));
+        }
+        facts.keepalived |= network_config::find(vip, BY_KEEPALIVED).next().is_some()
+            && (systemd::is_enabled(systemd::KEEPALIVED) || process::named("keepalived").is_some());
+    }
+    Ok(())
 }
 
 fn memory_bytes() -> Option<u64> {

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use ipnet::IpNet;
+
 use crate::health::problems::Problem;
 use crate::platform::firewall::{Clients, Firewall};
 use crate::setup::facts::node::NodeFacts;
@@ -17,21 +19,29 @@ pub(super) fn firewall(spec: &ClusterSpec, nodes: &[NodeFacts], primary: &NodeFa
         (_, None) if allows_all => return None,
         (listed, _) => listed.iter().copied().map(Clients::From).collect(),
     };
-    // Clients of an address in the same subnet will move to the virtual IP, and may come through a router.
-    let vip = Clients::To(spec.vip.addr());
-    if clients
-        .iter()
-        .any(|clients| matches!(clients, Clients::To(ip) if spec.vip.contains(ip)))
-        && !clients.contains(&vip)
-    {
-        clients.push(vip);
+    // Clients of an address in the same subnet will move to these, and may come through a router.
+    for target in targets(spec, nodes) {
+        let is_neighbour = |clients: &Clients| matches!(clients, Clients::To(ip) if target.contains(ip));
+        if clients.iter().any(is_neighbour) && !clients.contains(&Clients::To(target.addr())) {
+            clients.push(Clients::To(target.addr()));
+        }
     }
-    let nodes = node_addresses(nodes, spec.vip.addr());
+    let nodes = node_addresses(nodes, &spec.vips.ips());
     Some(Firewall { port, nodes, clients })
 }
 
-pub(crate) fn node_addresses(nodes: &[NodeFacts], vip: IpAddr) -> BTreeSet<IpAddr> {
-    let mut addresses = BTreeSet::from([vip]);
+/// The addresses that applications connect to. Without a virtual IP, those are the database nodes' own.
+fn targets(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Vec<IpNet> {
+    let mut targets = spec.vips.addresses();
+    if spec.vips.primary.address().is_none() {
+        let database_nodes = &nodes[..spec.database_nodes().len()];
+        targets.extend(database_nodes.iter().flat_map(|node| &node.addresses));
+    }
+    targets
+}
+
+pub(crate) fn node_addresses(nodes: &[NodeFacts], vips: &[IpAddr]) -> BTreeSet<IpAddr> {
+    let mut addresses = BTreeSet::from_iter(vips.iter().copied());
     for node in nodes {
         addresses.extend(node.addresses.iter().map(|own| own.addr()));
         addresses.extend(node.peers.values());

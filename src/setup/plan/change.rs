@@ -86,11 +86,15 @@ pub(crate) enum Change {
     DeleteNodeResources(String),
     DeleteNode(String),
     RemoveManualFencing,
+    /// Makes this node's agent notice a new location rule at its next monitor, instead of within a minute.
+    EnableReaderAttribute,
+    /// Waits until each virtual IP is on the node where it belongs.
+    AwaitVips,
     /// Loads the configuration of a new cluster, and waits until this node is a writable primary.
     StartDatabase {
         configuration: Vec<Object>,
-        /// The virtual IP, if this node already holds it and no service would bring it back.
-        held_vip: Option<IpNet>,
+        /// The virtual IPs that this node already holds, and that no service would bring back.
+        held_vips: Vec<IpNet>,
     },
     /// Stops the database on this node, and deletes all resources.
     DeleteResources,
@@ -202,6 +206,8 @@ impl Change {
             Change::Standby(node) | Change::StopDatabase(node) => standby(node, "--update on"),
             Change::Resize(_) => "# Adjust clone-max and priority-fencing-delay to the number of nodes.".to_owned(),
             Change::RemoveManualFencing => "# Delete the fence device with backend=manual, if there is one.".to_owned(),
+            Change::EnableReaderAttribute => "# Make the agent set the reader attribute now.".to_owned(),
+            Change::AwaitVips => "# Wait until the virtual IPs are running.".to_owned(),
             Change::SaveClone(id) => format!("cibadmin --query --xpath \"//*[@id='{id}']\" >{ADOPTED_RESOURCE}"),
             Change::StopClone(id) => format!("crm resource stop {id}"),
             Change::RestoreClone(id) => {

@@ -128,7 +128,8 @@ fn name_resolution(spec: &ClusterSpec, node: &NodeFacts, nodes: &[NodeFacts]) ->
     let mut problems = Vec::new();
     for peer in nodes.iter().filter(|peer| peer.node != node.node) {
         let name = &peer.node;
-        let address = address_of(spec, name, nodes).or_else(|| vip::neighbour(spec, peer));
+        let address =
+            address_of(spec, name, nodes).or_else(|| vip::neighbour(spec, peer, spec.vips.primary.address()?));
         let address = address.map_or("ADDRESS".to_owned(), |address| address.to_string());
         let append = format!("echo '{address} {name}' >>/etc/hosts");
         let (problem, fix) = match node.peers.get(name) {

@@ -1,6 +1,7 @@
 //! Decides each node's part: which one is the primary, which get a copy, and under which IDs and addresses they are members.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use super::settings::{self, Settings, Tls};
 use super::{access, checks, servers, source, vip};
@@ -30,20 +31,14 @@ pub(crate) struct Layout<'a> {
 }
 
 impl<'a> Layout<'a> {
-    /// `vip_in_use`: a host answers at a virtual IP that the cluster does not manage yet.
+    /// `in_use`: the new virtual IPs at which a host answers.
     pub(crate) fn new(
         spec: &'a ClusterSpec,
         nodes: &'a [NodeFacts],
-        vip_in_use: bool,
+        in_use: &[IpAddr],
     ) -> Result<Layout<'a>, Vec<Problem>> {
         let mut problems = checks::cluster(spec, nodes);
-        if vip_in_use && !nodes.iter().any(|node| node.has_address(spec.vip.addr())) {
-            let problem = format!(
-                "{} is already in use by another host: choose a free address",
-                spec.vip.addr()
-            );
-            problems.push(Problem::everywhere(problem, None));
-        }
+        problems.extend(vip::check_unused(nodes, in_use));
         let database_nodes = &nodes[..spec.database_nodes().len()];
         let (primary, server) = match source::choose(spec, database_nodes) {
             Ok(source) => source,
@@ -67,9 +62,7 @@ impl<'a> Layout<'a> {
         }
         problems.extend(servers::check_source(spec, database_nodes, primary, server));
         problems.extend(servers::check_copies(spec, &recipients, primary, server));
-        if spec.mode.primary().is_none() || vip_in_use {
-            problems.extend(vip::check_movable(spec, nodes, &members, &primary.node));
-        }
+        problems.extend(vip::check_movable(spec, nodes, &members, &primary.node));
         if let Some(firewall) = &firewall {
             problems.extend(
                 database_nodes

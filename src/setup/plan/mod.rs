@@ -13,6 +13,7 @@ pub(super) mod source;
 pub(super) mod step;
 pub(super) mod steps;
 mod vip;
+mod vip_steps;
 pub(super) mod warnings;
 
 #[cfg(test)]
@@ -21,3 +22,5 @@ mod settings_tests;
 mod steps_tests;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod vip_tests;

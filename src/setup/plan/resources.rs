@@ -6,13 +6,15 @@ use super::layout::Layout;
 use super::settings::Tls;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::{Object, Operation, Pairs, pairs};
+use crate::cluster::readers;
 use crate::mysql::admin::provision::{OwnCertificate, Parameters};
+use crate::mysql::score;
 use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{
-    ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, VIP_RESOURCE, ban_id,
-    default_resource,
+    ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
 };
 use crate::setup::timing::{FENCING_DELAY, Timing};
+use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE, Vips};
 
 impl Layout<'_> {
     /// The agent's parameters for this server and for baton's accounts in it.
@@ -57,7 +59,8 @@ impl Layout<'_> {
                     Pairs::new()
                 };
                 let mut objects = database(&default_resource(), nodes, instances, params, spec.timing);
-                objects.extend(base(spec.vip, nodes, properties, spec.timing));
+                objects.extend(new_vips(&spec.vips));
+                objects.extend(base(nodes, properties, spec.timing));
                 objects.extend(spec.witness.as_deref().map(ban));
                 objects
             }
@@ -79,8 +82,8 @@ impl Layout<'_> {
         if spec.mode.is_adoption() && !spec.devices.is_empty() {
             objects.push(Object::Properties(pairs(&[("stonith-enabled", "true")])));
         }
-        if let Mode::Reconfigure { old_vip, .. } = &spec.mode {
-            objects.extend(old_vip.is_some().then(|| vip(spec.vip)));
+        if let Mode::Reconfigure { .. } = &spec.mode {
+            objects.extend(new_vips(&spec.vips));
             objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(sbd_properties(spec.timing))));
         }
         objects
@@ -149,15 +152,65 @@ pub(super) fn database(
     ]
 }
 
-fn vip(vip: IpNet) -> Object {
+/// The resources and constraints of the virtual IPs that this command adds or changes.
+pub(super) fn new_vips(vips: &Vips) -> Vec<Object> {
+    let mut objects = Vec::new();
+    if let Some(address) = vips.primary.new {
+        objects.push(vip(VIP_RESOURCE, address, &[], ("priority", "INFINITY")));
+        if vips.primary.current.is_empty() {
+            let (resource, clone) = (VIP_RESOURCE.to_owned(), default_resource().top);
+            objects.push(Object::FollowPrimary { resource, clone });
+        }
+    }
+    if let Some(address) = vips.reader.new {
+        // IPv6 would choose it as the source of the replication connection, which a move of the address resets.
+        let not_a_source = [("preferred_lft", "0")];
+        let params = if address.addr().is_ipv6() {
+            &not_a_source[..]
+        } else {
+            &[]
+        };
+        objects.push(vip(READER_RESOURCE, address, params, ("resource-stickiness", "100")));
+        if vips.reader.current.is_empty() {
+            objects.extend(reader_rules(
+                vips.reader_attribute.as_deref().unwrap_or(readers::DEFAULT),
+            ));
+        }
+    }
+    objects
+}
+
+/// Unlike a colocation, a location rule has no influence on the placement or the promotion of the database.
+fn reader_rules(attribute: &str) -> [Object; 2] {
+    let rule = |name: &str, score: &str, condition: String| Object::Rule {
+        id: format!("{READER_RESOURCE}-{name}"),
+        resource: READER_RESOURCE.to_owned(),
+        score: score.to_owned(),
+        condition,
+    };
+    let master = format!("master-{}", default_resource().id);
+    let is_replica = format!(
+        "{master} eq {} or {master} eq {}",
+        score::REPLICA_ACKNOWLEDGING,
+        score::REPLICA_ASYNC
+    );
+    [
+        rule(
+            "where-readable",
+            "-inf",
+            format!("not_defined {attribute} or {attribute} ne 1"),
+        ),
+        rule("prefers-replica", "1000", is_replica),
+    ]
+}
+
+fn vip(id: &str, vip: IpNet, extra_params: &[(&str, &str)], meta: (&str, &str)) -> Object {
+    let (ip, prefix) = (vip.addr().to_string(), vip.prefix_len().to_string());
     Object::Primitive {
-        id: VIP_RESOURCE.to_owned(),
+        id: id.to_owned(),
         agent: "ocf:baton:floating-ip".to_owned(),
-        params: pairs(&[
-            ("ip", &vip.addr().to_string()),
-            ("cidr_netmask", &vip.prefix_len().to_string()),
-        ]),
-        meta: pairs(&[("priority", "INFINITY")]),
+        params: [pairs(&[("ip", &ip), ("cidr_netmask", &prefix)]), pairs(extra_params)].concat(),
+        meta: pairs(&[meta]),
         operations: vec![
             operation("start", 0, 20, &[]),
             operation("stop", 0, 20, &[]),
@@ -166,8 +219,8 @@ fn vip(vip: IpNet) -> Object {
     }
 }
 
-/// Everything in a new cluster except the database and the fence devices.
-pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs, timing: Timing) -> Vec<Object> {
+/// Everything in a new cluster except its resources and constraints.
+pub(super) fn base(nodes: usize, extra_properties: Pairs, timing: Timing) -> Vec<Object> {
     let mut properties = pairs(&[
         ("no-quorum-policy", "stop"),
         ("node-health-strategy", "custom"),
@@ -180,10 +233,7 @@ pub(super) fn base(address: IpNet, nodes: usize, extra_properties: Pairs, timing
             format!("{}s", timing.timeouts().fencing_delay),
         ));
     }
-    let (resource, clone) = (VIP_RESOURCE.to_owned(), default_resource().top);
     vec![
-        vip(address),
-        Object::FollowPrimary { resource, clone },
         // crmsh accepts only one such command in a script.
         Object::Properties([properties, extra_properties].concat()),
         Object::ResourceDefaults(pairs(&[("resource-stickiness", "100")])),

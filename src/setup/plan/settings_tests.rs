@@ -29,7 +29,7 @@ fn an_existing_binary_log_keeps_its_name_and_a_new_one_expires() {
     edit(&mut nodes[0]).options = Configured::parse("--expire-logs-days=0");
     assert_eq!(settings::defaults(edit(&mut nodes[0])), []);
     assert!(
-        warnings(&Layout::new(&spec, &nodes, false).unwrap())
+        warnings(&Layout::new(&spec, &nodes, &[]).unwrap())
             .concat()
             .contains("forever")
     );
@@ -39,7 +39,7 @@ fn an_existing_binary_log_keeps_its_name_and_a_new_one_expires() {
 fn an_applier_that_cannot_preserve_the_commit_order_is_changed() {
     let (spec, mut nodes) = (spec(2), nodes(2));
     set(&mut nodes[0], "replica_parallel_type", "DATABASE");
-    let changed = Layout::new(&spec, &nodes, false).unwrap().changed_settings();
+    let changed = Layout::new(&spec, &nodes, &[]).unwrap().changed_settings();
     assert!(
         changed.contains(&"replica_parallel_type: DATABASE -> LOGICAL_CLOCK".to_owned()),
         "{changed:?}"
@@ -54,7 +54,7 @@ fn server_ids_are_kept_and_new_ones_avoid_external_replicas() {
     }
     set(&mut nodes[0], "server_id", "7");
     settings(&mut nodes[0]).replica_ids = vec![3, 8];
-    let ids = Layout::new(&spec, &nodes, false).unwrap().server_ids;
+    let ids = Layout::new(&spec, &nodes, &[]).unwrap().server_ids;
     assert_eq!(Vec::from_iter(ids.into_values()), [7, 9, 3]);
     assert_eq!(
         settings::with_server_id("# mine\n[mysqld]\nserver-id=7\na = 1\n", "mysqld", 9),
@@ -74,7 +74,7 @@ fn the_plan_lists_only_settings_that_change() {
         set(&mut nodes[0], name, value);
     }
     assert_eq!(
-        Layout::new(&spec, &nodes, false).unwrap().changed_settings(),
+        Layout::new(&spec, &nodes, &[]).unwrap().changed_settings(),
         ["sync_binlog: 0 -> 1"]
     );
 }
@@ -92,7 +92,7 @@ fn an_administrators_certificate_is_not_replaced() {
         let (spec, mut nodes) = (spec(2), nodes(2));
         edit(&mut nodes[0]).options = Configured::parse(options);
         edit(&mut nodes[0]).own_certificate = own.clone();
-        let layout = Layout::new(&spec, &nodes, false).unwrap();
+        let layout = Layout::new(&spec, &nodes, &[]).unwrap();
         assert_eq!(layout.parameters().get("replication_ssl_ca").map(String::as_str), ca);
         assert_eq!(
             layout.settings.iter().any(|(name, _)| name == "ssl_cert"),
@@ -135,7 +135,7 @@ fn what_would_defeat_the_required_settings_or_the_copy_is_refused() {
 fn a_units_own_command_is_named_and_refused_if_options_would_be_lost() {
     let (spec, mut nodes) = (spec(2), nodes(2));
     nodes[0].unit_commands = [("ExecStart".to_owned(), "/etc/override.conf".to_owned())].into();
-    let text = warnings(&Layout::new(&spec, &nodes, false).unwrap()).concat();
+    let text = warnings(&Layout::new(&spec, &nodes, &[]).unwrap()).concat();
     assert!(text.contains("on web1: ExecStart in /etc/override.conf."), "{text}");
     edit(&mut nodes[0]).command_line_only = vec!["--sql-mode".to_owned()];
     assert_refused(
@@ -152,7 +152,7 @@ fn a_node_with_less_memory_than_the_buffer_pool_is_named() {
     for (node, gigabytes) in nodes.iter_mut().zip([16, 4, 8]) {
         node.memory_bytes = gigabytes * 1_000_000_000;
     }
-    let text = warnings(&Layout::new(&spec, &nodes, false).unwrap()).concat();
+    let text = warnings(&Layout::new(&spec, &nodes, &[]).unwrap()).concat();
     assert!(
         text.contains("web2 is TOO SMALL: it has 4000 MB") && !text.contains("web3 is TOO"),
         "{text}"

@@ -78,7 +78,12 @@ fn with_data<'a>(spec: &ClusterSpec, nodes: &'a [NodeFacts]) -> Vec<&'a NodeFact
 fn origin<'a>(spec: &ClusterSpec, nodes: &[&'a NodeFacts]) -> Option<&'a NodeFacts> {
     nodes.iter().copied().find(|node| {
         let mut others = nodes.iter().filter(|other| other.node != node.node);
-        others.all(|other| replicates(other, node) && (!follows(node, other) || node.has_address(spec.vip.addr())))
+        let has_vip = spec
+            .vips
+            .primary
+            .address()
+            .is_some_and(|vip| node.has_address(vip.addr()));
+        others.all(|other| replicates(other, node) && (!follows(node, other) || has_vip))
     })
 }
 

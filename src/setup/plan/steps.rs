@@ -77,6 +77,7 @@ impl Layout<'_> {
         ));
         steps.extend(self.take_over(local, files));
         steps.extend(self.copy_data());
+        steps.extend(self.await_vips(local));
         let roll_back_first = if is_running { names(&new) } else { vec![primary.clone()] };
         Plan { steps, roll_back_first }
     }
@@ -180,6 +181,7 @@ impl Layout<'_> {
                 &Vec::from_iter(&self.nodes[..spec.database_nodes().len()]),
             )),
         }
+        steps.extend(self.reissue_certificates(files));
         let mut changes = Vec::from_iter(names(&self.recipients).into_iter().map(Change::Standby));
         changes.extend(spec.database_nodes().iter().cloned().map(Change::Unban));
         changes.push(Change::Resize(spec.nodes.clone()));
@@ -212,8 +214,7 @@ impl Layout<'_> {
 
     /// The only step during which no client can write.
     fn cutover(&self, files: &SharedFiles) -> Step {
-        let (primary, vip) = (self.primary, self.spec.vip);
-        let configuration = self.database_resources();
+        let (primary, configuration) = (self.primary, self.database_resources());
         let standby = Vec::from_iter(names(&self.recipients).into_iter().map(Change::Standby));
         let (stop, start) = if let Mode::Adopt { resource, .. } = &self.spec.mode {
             let id = &resource.top;
@@ -226,13 +227,12 @@ impl Layout<'_> {
         } else {
             // Pacemaker must not learn of the database earlier: it would find the running server and stop it.
             let stop = [standby, self.stop_units(primary)];
-            let held_vip = (primary.has_address(vip.addr()) && !primary.keepalived).then_some(vip);
-            let configuration = [self.additions(), configuration].concat();
+            let (configuration, held_vips) = ([self.additions(), configuration].concat(), self.held_vips());
             (
                 stop.concat(),
                 Change::StartDatabase {
                     configuration,
-                    held_vip,
+                    held_vips,
                 },
             )
         };
@@ -297,9 +297,8 @@ impl Layout<'_> {
             |node| {
                 // Not before the cluster has the virtual IP: until then, a reboot must bring it back.
                 let places = node.static_vip.iter();
-                let mut changes = Vec::from_iter(
-                    places.map(|(place, _)| Change::RemoveStaticVip(spec.vip.addr(), place.path.clone())),
-                );
+                let mut changes =
+                    Vec::from_iter(places.map(|(vip, place, _)| Change::RemoveStaticVip(*vip, place.path.clone())));
                 if node.node == *from && !self.recipients.is_empty() {
                     changes.push(Change::CreateAccounts);
                 }

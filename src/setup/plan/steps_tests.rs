@@ -13,6 +13,7 @@ use crate::setup::facts::node::NodeFacts;
 use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{ClusterSpec, Sbd, default_resource};
 use crate::setup::timing::Timing;
+use crate::setup::vips::Vips;
 
 const SECRET: &str = "s3cret";
 
@@ -23,7 +24,7 @@ pub(super) fn plan(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Plan {
         certificates: [("web1".to_owned(), SECRET.to_owned())].into(),
         ..SharedFiles::default()
     };
-    Layout::new(spec, nodes, false).unwrap().plan("web1", &files)
+    Layout::new(spec, nodes, &[]).unwrap().plan("web1", &files)
 }
 
 pub(super) fn dry_run(plan: &Plan) -> String {
@@ -56,17 +57,20 @@ fn commands(script: &str) -> BTreeSet<Vec<String>> {
 
 #[test]
 fn the_examples_show_what_setup_configures() {
-    for (count, example) in [
-        (2, include_str!("../../../crm-examples/two-nodes.crm")),
-        (3, include_str!("../../../crm-examples/three-nodes.crm")),
+    for (count, reader, example) in [
+        (2, None, include_str!("../../../crm-examples/two-nodes.crm")),
+        (3, None, include_str!("../../../crm-examples/three-nodes.crm")),
+        (
+            3,
+            Some("10.86.0.101/24"),
+            include_str!("../../../crm-examples/address-reader.crm"),
+        ),
     ] {
         let mut objects = resources::database(&default_resource(), count, count, Vec::new(), Timing::Fast);
-        objects.extend(resources::base(
-            "10.86.0.100/24".parse().unwrap(),
-            count,
-            Vec::new(),
-            Timing::Fast,
+        objects.extend(resources::new_vips(
+            &Vips::default().request(Some("10.86.0.100/24"), reader).unwrap(),
         ));
+        objects.extend(resources::base(count, Vec::new(), Timing::Fast));
         assert_eq!(commands(&crm::script(&objects)), commands(example));
     }
 }
@@ -120,13 +124,13 @@ fn everything_up_to_the_cutover_is_rolled_back_except_under_sbd() {
 
 #[test]
 fn a_virtual_ip_that_no_service_restores_is_restored_by_the_rollback() {
-    for (keepalived, expected) in [(false, Some(net(100, 24))), (true, None)] {
+    for (keepalived, expected) in [(false, vec![net(100, 24)]), (true, Vec::new())] {
         let mut nodes = nodes(2);
         nodes[0].addresses.push(net(100, 32));
         nodes[0].keepalived = keepalived;
         let plan = plan(&spec(2), &nodes);
         let held = changes(&plan).into_iter().find_map(|(_, _, change)| match change {
-            Change::StartDatabase { held_vip, .. } => Some(*held_vip),
+            Change::StartDatabase { held_vips, .. } => Some(held_vips.clone()),
             _ => None,
         });
         assert_eq!(held, Some(expected));

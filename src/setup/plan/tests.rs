@@ -15,10 +15,11 @@ use crate::platform::sbd::Watchdog;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ClusterSpec, Mode, Sbd};
 use crate::setup::timing::Timing;
+use crate::setup::vips::{VIP_RESOURCE, Vips};
 
 const MB: u64 = 1_000_000;
 
-fn ip(last: u8) -> IpAddr {
+pub(super) fn ip(last: u8) -> IpAddr {
     IpAddr::from([192, 0, 2, last])
 }
 
@@ -33,7 +34,7 @@ pub(super) fn spec(count: u8) -> ClusterSpec {
         witness: None,
         node_ids: [].into(),
         addresses: [].into(),
-        vip: net(100, 24),
+        vips: Vips::default().request(Some("192.0.2.100/24"), None).unwrap(),
         second_link: None,
         timing: Timing::Production,
         data_from: None,
@@ -52,9 +53,14 @@ fn resumed(ids: &[usize]) -> ClusterSpec {
 }
 
 pub(super) fn running(primary: &str, ids: &[usize]) -> ClusterSpec {
-    let (primary, old_vip) = (primary.to_owned(), None);
-    let mode = Mode::Reconfigure { primary, old_vip };
-    ClusterSpec { mode, ..resumed(ids) }
+    let (primary, mut vips) = (primary.to_owned(), Vips::default());
+    vips.primary.current.push((VIP_RESOURCE.to_owned(), net(100, 24)));
+    let mode = Mode::Reconfigure { primary };
+    ClusterSpec {
+        mode,
+        vips,
+        ..resumed(ids)
+    }
 }
 
 fn server(schemas: &[&str]) -> Installed {
@@ -94,10 +100,9 @@ pub(super) fn set(node: &mut NodeFacts, name: &str, value: &str) {
     settings(node).variables.insert(name.to_owned(), value.to_owned());
 }
 
-/// The primary and the recipients, such as `web1 -> web2`, or the failed checks. The virtual IP is in use if a node has it.
-fn outcome(spec: &ClusterSpec, nodes: &[NodeFacts]) -> String {
-    let vip_in_use = spec.mode.primary().is_none() && nodes.iter().any(|node| node.has_address(ip(100)));
-    match Layout::new(spec, nodes, vip_in_use) {
+/// The primary and the recipients, such as `web1 -> web2`, or the failed checks.
+pub(super) fn outcome(spec: &ClusterSpec, nodes: &[NodeFacts]) -> String {
+    match Layout::new(spec, nodes, &[]) {
         Err(problems) => refusal(&problems),
         Ok(layout) => [vec![layout.primary.node.clone()], names(&layout.recipients)]
             .concat()
@@ -105,7 +110,7 @@ fn outcome(spec: &ClusterSpec, nodes: &[NodeFacts]) -> String {
     }
 }
 
-fn refusal(problems: &[Problem]) -> String {
+pub(super) fn refusal(problems: &[Problem]) -> String {
     let line = |one: &Problem| {
         format!(
             "{}: {} {:?}\n",
@@ -170,7 +175,7 @@ fn all_failed_checks_are_reported_at_once() {
     edit(&mut nodes[0]).source = Some("db3".to_owned());
     nodes[1].room.free = 500 * MB;
     nodes.iter_mut().for_each(|node| set(node, "wsrep_on", "ON"));
-    let text = refusal(&Layout::new(&spec, &nodes, true).unwrap_err());
+    let text = refusal(&Layout::new(&spec, &nodes, &[ip(100)]).unwrap_err());
     for part in [
         "web1: cannot resolve the host name web2",
         "web2: resolves web1 to the loopback address 127.0.1.1",
@@ -230,7 +235,7 @@ fn replicas_outside_the_cluster_get_a_warning() {
     settings(&mut nodes[0]).replicas = ["192.0.2.12", "web2.example.net", "192.0.2.7"]
         .map(str::to_owned)
         .to_vec();
-    let mut lines = warnings(&Layout::new(&spec, &nodes, false).unwrap());
+    let mut lines = warnings(&Layout::new(&spec, &nodes, &[]).unwrap());
     lines.retain(|line| line.contains("replicates from"));
     assert!(lines.len() == 1 && lines[0].starts_with("192.0.2.7 "), "{lines:?}");
 }
@@ -259,7 +264,8 @@ fn a_virtual_ip_must_be_able_to_move() {
     };
     assert_eq!(with(&|_| ()), "web1 -> web2");
     assert!(
-        with(&|nodes| nodes[1].static_vip.push((place.clone(), false))).contains("editor +7 /etc/network/interfaces")
+        with(&|nodes| nodes[1].static_vip.push((ip(100), place.clone(), false)))
+            .contains("editor +7 /etc/network/interfaces")
     );
     assert!(with(&|nodes| nodes[1].addresses.push(net(100, 24))).contains("move the address to web1 first"));
     assert!(with(&|nodes| nodes[0].addresses = vec![net(100, 24)]).contains("its only address in that subnet"));
@@ -270,9 +276,11 @@ fn a_virtual_ip_must_be_able_to_move() {
 
 #[test]
 fn in_a_running_cluster_only_a_new_virtual_ip_is_checked() {
-    let (spec, mut nodes) = (running("web1", &[1, 2]), nodes(2));
-    nodes[1].addresses.push(net(100, 24));
-    assert!(Layout::new(&spec, &nodes, false).is_ok() && Layout::new(&spec, &nodes, true).is_err());
+    let (mut spec, mut nodes) = (running("web1", &[1, 2]), nodes(2));
+    nodes[1].addresses.extend([net(100, 24), net(102, 24)]);
+    assert!(Layout::new(&spec, &nodes, &[]).is_ok());
+    spec.vips.primary.new = Some(net(102, 24));
+    assert_refused(&spec, &nodes, "it holds 192.0.2.102");
 }
 
 fn replica(source: &str) -> Installed {
@@ -324,7 +332,7 @@ fn in_a_master_master_pair_the_holder_of_the_virtual_ip_becomes_primary() {
 fn a_node_keeps_its_id_and_stays_a_member_until_it_is_removed() {
     let ids = |spec: &ClusterSpec, nodes: &[NodeFacts]| {
         Vec::from_iter(
-            Layout::new(spec, nodes, false)
+            Layout::new(spec, nodes, &[])
                 .unwrap()
                 .members
                 .iter()
@@ -342,10 +350,10 @@ fn a_node_keeps_its_id_and_stays_a_member_until_it_is_removed() {
 #[test]
 fn whoever_reaches_the_server_today_reaches_the_virtual_ip() {
     let (spec, mut nodes) = (spec(2), nodes(2));
-    assert_eq!(Layout::new(&spec, &nodes, false).unwrap().firewall, None);
+    assert_eq!(Layout::new(&spec, &nodes, &[]).unwrap().firewall, None);
     set(&mut nodes[0], "bind_address", "192.0.2.11");
     nodes[0].connected_clients = vec![[198, 51, 100, 7].into()];
-    let rules = Layout::new(&spec, &nodes, false).unwrap().firewall.unwrap().rules();
+    let rules = Layout::new(&spec, &nodes, &[]).unwrap().firewall.unwrap().rules();
     assert_eq!(
         firewall::clients(&rules),
         [Clients::From(net(0, 24)), Clients::To(ip(11)), Clients::To(ip(100))]
@@ -374,7 +382,7 @@ fn sbd_starts_and_stops_only_with_the_cluster() {
             .iter_mut()
             .for_each(|node| (node.watchdog, node.in_cluster) = (watchdog, in_cluster));
         assert_eq!(
-            Layout::new(&spec, &nodes, false).is_err(),
+            Layout::new(&spec, &nodes, &[]).is_err(),
             is_refused,
             "{sbd:?} {watchdog:?} {in_cluster}"
         );

@@ -10,24 +10,25 @@ use crate::mysql::admin::provision::{OwnCertificate, ServerSettings};
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ACCOUNT_SCRIPT, Mode};
+use crate::setup::vips::Vip;
 
 pub(crate) const WITHOUT_FENCING: &str = "Without a fence device, a server crash and a switchover are handled automatically. If a \
     whole node is lost, writes stop until you have checked that it is off and run `baton confirm-off NODE`.";
 
 pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
-    let (spec, vip) = (layout.spec, layout.spec.vip);
-    let mut lines = vec![match &spec.mode {
-        Mode::Create => format!("The virtual IP {vip} will follow the primary."),
-        Mode::Adopt { .. } => {
-            "Corosync, the virtual IP and the constraints are kept. A replica is in standby until it has its \
-                               copy, so any other resource moves away from it."
-                .to_owned()
-        }
-        Mode::Reconfigure { old_vip: Some(old), .. } => {
-            format!("The virtual IP changes from {old} to {vip}. Applications that use {old} lose the database.")
-        }
-        _ => format!("{} is already the primary, and stays online.", layout.primary.node),
-    }];
+    let spec = layout.spec;
+    let mut lines = Vec::from_iter(match &spec.mode {
+        Mode::Create => None,
+        Mode::Adopt { .. } => Some(
+            "Corosync, any virtual IPs and the constraints are kept. A replica is in standby until it has its copy, so any other \
+             resource moves away from it."
+                .to_owned(),
+        ),
+        _ => Some(format!("{} is already the primary, and stays online.", layout.primary.node)),
+    });
+    lines.extend(new_vip("virtual IP", &spec.vips.primary, "follow the primary"));
+    let placement = "run on a healthy replica, or on the primary if there is none";
+    lines.extend(new_vip("reader virtual IP", &spec.vips.reader, placement));
     lines.push(access::describe(layout.firewall.as_ref(), layout.server.port));
     if spec.mode.primary().is_none() {
         lines.extend(new_cluster(layout));
@@ -71,6 +72,15 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         }
     }
     lines
+}
+
+fn new_vip(name: &str, vip: &Vip, placement: &str) -> Option<String> {
+    let (new, old) = (vip.new?, vip.describe_current());
+    Some(if old.is_empty() {
+        format!("The {name} {new} will {placement}.")
+    } else {
+        format!("The {name} changes from {old} to {new}. Applications that use {old} lose the database.")
+    })
 }
 
 fn new_cluster(layout: &Layout<'_>) -> Vec<String> {
@@ -128,7 +138,7 @@ fn too_small(layout: &Layout<'_>, node: &NodeFacts) -> Option<String> {
 }
 
 impl Layout<'_> {
-    /// The users that cannot log in through the virtual IP.
+    /// The users that cannot log in over the network.
     pub(super) fn local_accounts(&self) -> &[String] {
         match self.primary.settings() {
             Some(settings) if !matches!(self.spec.mode, Mode::Add { .. }) => &settings.local_accounts,
@@ -136,22 +146,29 @@ impl Layout<'_> {
         }
     }
 
-    /// The subnet of the virtual IP as the host of an account. That has no form for IPv6.
+    /// The subnet of the virtual IP, or else of the primary, as the host of an account. That has no form for IPv6.
     pub(super) fn client_hosts(&self) -> String {
-        match self.spec.vip {
-            IpNet::V4(vip) => format!("{}/{}", vip.network(), vip.netmask()),
-            IpNet::V6(_) => "%".to_owned(),
+        let is_member = |own: &IpNet| self.members.iter().any(|member| member.address == own.addr());
+        let own = self.primary.addresses.iter().copied().find(is_member);
+        match self.spec.vips.primary.address().or(own) {
+            Some(IpNet::V4(subnet)) => format!("{}/{}", subnet.network(), subnet.netmask()),
+            Some(IpNet::V6(_)) | None => "%".to_owned(),
         }
     }
 }
 
 /// What has to change before applications survive a failover.
 pub(crate) fn repointing(layout: &Layout<'_>) -> Vec<String> {
-    let (primary, vip) = (&layout.primary.node, layout.spec.vip.addr());
-    let mut text = format!(
-        "Point applications to {vip}, port {}, not to localhost or a single node.",
-        layout.server.port
-    );
+    let (primary, vips, port) = (&layout.primary.node, &layout.spec.vips, layout.server.port);
+    let mut text = match vips.primary.address() {
+        Some(vip) => format!("Point applications to {}, port {port}, not to localhost or a single node.", vip.addr()),
+        None => "This cluster has no virtual IP. Point applications to a proxy or a DNS name that follows the primary, not to \
+                 localhost or a single node: see docs/load-balancing.md."
+            .to_owned(),
+    };
+    if let Some(vip) = vips.reader.address() {
+        text += &format!(" Read-only clients can use {}.", vip.addr());
+    }
     let sessions = layout
         .primary
         .settings()
@@ -204,7 +221,9 @@ fn tables(settings: &ServerSettings) -> Vec<String> {
 }
 
 fn server(layout: &Layout<'_>, settings: &ServerSettings) -> Vec<String> {
-    let (primary, vip, mut lines) = (&layout.primary.node, layout.spec.vip.addr(), Vec::new());
+    let (primary, mut lines) = (&layout.primary.node, Vec::new());
+    let vip = layout.spec.vips.primary.address();
+    let target = vip.map_or("the proxy or DNS name".to_owned(), |vip| vip.addr().to_string());
     if !settings.runtime_changes.is_empty() && !layout.spec.mode.is_adoption() {
         lines.push(format!(
             "These were changed with SET GLOBAL, and the restart resets them unless an option file has them too: {}.",
@@ -226,7 +245,7 @@ fn server(layout: &Layout<'_>, settings: &ServerSettings) -> Vec<String> {
         let is_node = |node: &NodeFacts| source::is_host(node, host) || host.starts_with(&format!("{}.", node.node));
         if !layout.nodes.iter().any(is_node) {
             lines.push(format!(
-                "{host} replicates from {primary}, but is not a node. Point it to {vip} afterwards."
+                "{host} replicates from {primary}, but is not a node. Point it to {target} afterwards."
             ));
         }
     }
