@@ -6,20 +6,14 @@ use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::problems::unreadable_state;
+use crate::health::promotions;
 use crate::mysql::history::{self, Promotion};
-use crate::mysql::stored;
 use crate::output::shown;
 use crate::output::{self, Colour};
 use crate::sys::clock;
 
 pub(super) fn run(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {
-    let mut promotions = history::read(&context.configuration, &context.resource.id);
-    // An epoch that its node has neither recorded nor serves in belongs to a promotion that has not succeeded.
-    let recorded = stored::history(&context.configuration, &context.resource.id).unwrap_or_default();
-    if context.primary().is_none() {
-        promotions.retain(|promotion| recorded.contains(promotion) || !context.is_ready(&promotion.to));
-    }
-    promotions.reverse();
+    let mut promotions = promotions::recent(context);
     promotions.truncate(count);
     let unreadable = unreadable_state(context);
     let health = if unreadable.is_some() {
@@ -41,17 +35,10 @@ pub(super) fn run(context: &ClusterContext, count: usize, json: bool) -> Result<
 }
 
 fn print(promotion: &Promotion) {
-    let mut all = vec![promotion.cause.clone()];
-    match (&promotion.from, promotion.proven) {
-        (None, _) => {}
-        (Some(_), true) => all.push("nothing was lost".to_owned()),
-        (Some(_), false) => all.push("transactions may have been lost".to_owned()),
-    }
-    all.extend(promotion.downtime().map(seconds));
     let from = promotion.from.as_ref().filter(|from| **from != promotion.to);
     let who = from.map_or(promotion.to.clone(), |from| format!("{from} -> {}", promotion.to));
     let title = format!("{}  {who}  ", clock::local(&promotion.at));
-    let text = output::wrapped(&title, &all.join("; "));
+    let text = output::wrapped(&title, &promotions::outcome(promotion));
     output::say(&text.replacen(&title, &output::paint(Colour::Bold, &title), 1));
     for (millis, phase) in &promotion.phases {
         output::say(&format!("  {:>6}  {}", after(*millis), history::describe(phase)));

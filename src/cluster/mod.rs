@@ -15,6 +15,7 @@ pub(crate) mod votes;
 pub(crate) mod xml;
 
 pub(crate) use published::attribute_daemon;
+pub(crate) use published::published_file;
 pub(crate) use status::Running;
 pub(crate) use tools::Tools;
 
@@ -68,6 +69,16 @@ impl Cluster {
             None => cluster.tools.own_name()?,
         };
         Ok(cluster)
+    }
+
+    /// The same for a program that Pacemaker has not started. `node` is this node's name.
+    pub(crate) fn outside_action(tools: Tools, resource: &str, node: &str) -> Cluster {
+        Cluster {
+            tools,
+            resource: resource.to_owned(),
+            node: node.to_owned(),
+            waits: false,
+        }
     }
 
     /// A fact of the whole cluster, kept over a full outage; none when it was never set.
@@ -156,6 +167,18 @@ impl Cluster {
     fn limit(&self) -> Deadline {
         self.tools.limit()
     }
+}
+
+/// The same JSON in ASCII: XML, and thus the CIB and the attributes, cannot hold every character.
+pub(crate) fn escape_non_ascii(json: &str) -> String {
+    let mut text = String::new();
+    for unit in json.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte @ ..0x7f) => text.push(byte.into()),
+            _ => text += &format!("\\u{unit:04x}"),
+        }
+    }
+    text
 }
 
 fn failed(tool: &Command, output: &Output) -> Error {

@@ -30,6 +30,11 @@ struct Contents {
     values: BTreeMap<String, (Option<String>, SystemTime)>,
 }
 
+/// It changes whenever an agent publishes something new.
+pub(crate) fn published_file(resource: &str) -> PathBuf {
+    Path::new(RUN_DIRECTORY).join(format!("{resource}.published"))
+}
+
 pub(super) struct Published {
     path: PathBuf,
     contents: Contents,
@@ -37,7 +42,7 @@ pub(super) struct Published {
 
 impl Published {
     pub(super) fn load(resource: &str) -> Published {
-        let path = Path::new(RUN_DIRECTORY).join(format!("{resource}.published"));
+        let path = published_file(resource);
         let bytes = files::read(&path).ok().flatten().unwrap_or_default();
         let mut contents: Contents = serde_json::from_slice(&bytes).unwrap_or_default();
         if contents.format != FORMAT || !contents.daemon.as_ref().is_some_and(Process::is_alive) {

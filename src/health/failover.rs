@@ -1,6 +1,6 @@
 //! Predicts a failover: the agents' own promotion decision, combined with what would keep Pacemaker from asking for it.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::hooks;
 use super::service::{Service, is_up};
@@ -9,7 +9,7 @@ use crate::context::{ClusterContext, PROMOTED};
 use crate::mysql::admin::overview::{Access, ConditionKind, FailedAction, Member, Overview, Takeover};
 
 /// What happens if the primary is lost now, or what is about to happen if there is none.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Prediction {
     /// The predicted result.
@@ -20,7 +20,7 @@ pub(crate) struct Prediction {
     pub(crate) reason: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Outcome {
@@ -35,7 +35,7 @@ pub(crate) enum Outcome {
 }
 
 /// A node whose server could be asked whether it would take over.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Candidate {
     pub(crate) node: String,
     /// Why it would not be promoted.

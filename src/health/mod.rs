@@ -1,19 +1,21 @@
 //! The health of a cluster: one verdict for every command that reports it or depends on it.
 //!
-//! A `ClusterContext` and an `Overview` are the snapshot. [`summary::summarize`] turns them into the verdict without any I/O, and
-//! `text.rs` prints that.
+//! [`summary::summarize`] turns a `ClusterContext` and an `Overview` into the verdict without any I/O, and `text.rs` prints that.
+//! `snapshot.rs` is the verdict for alerts and HTTP.
 
 pub(crate) mod backlog;
 pub(crate) mod failover;
 mod hooks;
 pub(crate) mod notices;
 pub(crate) mod problems;
+pub(crate) mod promotions;
 pub(crate) mod readers;
 mod server_problems;
 pub(crate) mod service;
+pub(crate) mod snapshot;
 pub(crate) mod summary;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 pub(crate) mod text;
 
 use serde::{Deserialize, Serialize};

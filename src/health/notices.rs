@@ -1,8 +1,8 @@
 //! What an administrator should act on, although the service and a failover work. A notice does not change the state.
 
-use super::problems::Problem;
+use super::problems::{Problem, ProblemKind};
 use crate::context::ClusterContext;
-use crate::mysql::admin::overview::{Notices, Overview};
+use crate::mysql::admin::overview::{DiskUsage, Notices, Overview};
 
 pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Problem> {
     let mut found = Vec::new();
@@ -15,6 +15,15 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         found.extend(super::hooks::notices(context, member));
         if let Some(binary) = &member.notices.replaced_binary {
             outdated.push((member.node.as_str(), binary));
+        }
+        if let Some(DiskUsage { directory, percent }) = &member.notices.full_disk {
+            let text = format!(
+                "the file system of {directory} is {percent}% full, and commits will stop when it is full: free up space, for \
+                 example with PURGE BINARY LOGS. To see what uses it:"
+            );
+            let directory = shlex::try_quote(directory).unwrap_or_default();
+            let next = format!("du --all --human-readable --threshold=100M {directory}");
+            found.push(Problem::on(&member.node, text, Some(next)).of_kind(ProblemKind::DiskSpace));
         }
         if member.is_writable() {
             for text in [stopped_events(&member.notices), unrecorded_events(&member.notices)] {

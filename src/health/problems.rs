@@ -18,6 +18,39 @@ pub(crate) struct Problem {
     pub(crate) problem: String,
     /// A command that fixes the problem or shows details; one per line if there are several.
     pub(crate) next: Option<String>,
+    /// What the problem is about, for scripts and alerts. Later versions may add values.
+    #[serde(default)]
+    pub(crate) kind: ProblemKind,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ProblemKind {
+    /// Clients cannot write. Only in alerts: `baton status` has the field `service`.
+    NoPrimary,
+    /// A failover would be impossible or could lose data. Only in alerts: `baton status` has the field `failover`.
+    FailoverUnsafe,
+    /// A node is offline, or lost and not fenced yet.
+    NodeOffline,
+    /// A database server is stopped or unreachable.
+    ServerDown,
+    /// A replica does not replicate, or needs a repair or a rebuild.
+    ReplicaBroken,
+    /// A replica lags by more than `max_lag`.
+    ReplicaLag,
+    /// The primary has too few semi-sync replicas.
+    SemiSync,
+    /// An action of a fence device has failed.
+    FenceDevice,
+    /// A server's disk is full or nearly full.
+    DiskSpace,
+    /// Standby or maintenance mode.
+    Maintenance,
+    /// Anything else.
+    #[default]
+    #[serde(other)]
+    Other,
 }
 
 impl Problem {
@@ -26,6 +59,7 @@ impl Problem {
             node: Some(node.to_owned()),
             problem: problem.into(),
             next,
+            kind: ProblemKind::Other,
         }
     }
 
@@ -34,7 +68,12 @@ impl Problem {
             node: None,
             problem: problem.into(),
             next,
+            kind: ProblemKind::Other,
         }
+    }
+
+    pub(super) fn of_kind(self, kind: ProblemKind) -> Problem {
+        Problem { kind, ..self }
     }
 }
 
@@ -76,7 +115,8 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
 fn maintenance(status: &Status) -> Option<Problem> {
     let text = "the cluster is in maintenance mode: Pacemaker does not monitor or move any resource";
     let next = "crm_attribute --name maintenance-mode --delete".to_owned();
-    status.maintenance.then(|| Problem::everywhere(text, Some(next)))
+    let problem = Problem::everywhere(text, Some(next)).of_kind(ProblemKind::Maintenance);
+    status.maintenance.then_some(problem)
 }
 
 fn absent(node: &Node) -> Option<Problem> {
@@ -92,7 +132,7 @@ fn absent(node: &Node) -> Option<Problem> {
             Some(format!("baton confirm-off {}", node.name)),
         ),
     };
-    Some(Problem::on(&node.name, text, next))
+    Some(Problem::on(&node.name, text, next).of_kind(ProblemKind::NodeOffline))
 }
 
 /// A node in standby or in maintenance mode.
@@ -101,7 +141,8 @@ fn idle(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<Pr
     if !node.standby || node.pending {
         let next = format!("crm_attribute --node {name} --name maintenance --delete");
         let text = "in maintenance mode: Pacemaker does not manage this node";
-        return node.maintenance.then(|| Problem::on(name, text, Some(next)));
+        let problem = Problem::on(name, text, Some(next)).of_kind(ProblemKind::Maintenance);
+        return node.maintenance.then_some(problem);
     }
     let (mut text, mut next) = ("in standby".to_owned(), format!("baton unstandby {name}"));
     if !context.nodes().contains(name) {
@@ -112,7 +153,7 @@ fn idle(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<Pr
         text += &format!(": {}", condition.reason);
         next = condition.cure.map_or(next, |cure| cure_command(cure, name));
     }
-    Some(Problem::on(name, text, Some(next)))
+    Some(Problem::on(name, text, Some(next)).of_kind(ProblemKind::Maintenance))
 }
 
 fn missing_addresses(context: &ClusterContext, primary: Option<&str>) -> Vec<Problem> {
@@ -140,13 +181,17 @@ pub(crate) fn cure_command(cure: Cure, node: &str) -> String {
 
 /// Failures of other resources that Pacemaker remembers, for example of a fencing device.
 fn other_resources(context: &ClusterContext, status: &Status) -> Vec<Problem> {
-    let mut found = Vec::new();
+    let (mut found, resources) = (Vec::new(), context.configuration.resources());
     for failure in &status.failures {
         let (id, node) = (&failure.resource, &failure.node);
         if *id != context.resource.id {
             let text = format!("{id}: {} failed: {}", failure.operation, failure.reason);
             let next = format!("crm_resource --cleanup --resource {id} --node {node}");
-            found.push(Problem::on(node, text, Some(next)));
+            let kind = match resources.iter().find(|resource| resource.id == *id) {
+                Some(resource) if resource.agent.starts_with("stonith:") => ProblemKind::FenceDevice,
+                _ => ProblemKind::Other,
+            };
+            found.push(Problem::on(node, text, Some(next)).of_kind(kind));
         }
     }
     found

@@ -1,6 +1,6 @@
 //! What is wrong with the database servers on the nodes that are up.
 
-use super::problems::{Problem, cure_command};
+use super::problems::{Problem, ProblemKind, cure_command};
 use super::service::Service;
 use crate::cluster::status::Status;
 use crate::context::ClusterContext;
@@ -32,7 +32,8 @@ pub(super) fn all(
         }
         if let Some(condition) = condition {
             let next = next_command(context, overview, member, condition);
-            found.push(Problem::on(node, &condition.reason, next));
+            let kind = kind_of(member, condition, primary);
+            found.push(Problem::on(node, describe(overview, member, condition), next).of_kind(kind));
         }
         if service.is_writable() && !member.has(ConditionKind::ReceiverFailed) {
             found.extend(failing_connection(overview, member));
@@ -45,6 +46,26 @@ pub(super) fn all(
         found.push(admin_password(context));
     }
     found
+}
+
+fn kind_of(member: &Member, condition: &Condition, primary: Option<&str>) -> ProblemKind {
+    let is_replica = primary.is_some_and(|primary| primary != member.node);
+    match condition.kind {
+        ConditionKind::TooFewReplicas => ProblemKind::SemiSync,
+        ConditionKind::Lagging | ConditionKind::ApplierBlocked => ProblemKind::ReplicaLag,
+        ConditionKind::DiskFull => ProblemKind::DiskSpace,
+        _ if is_replica && !member.is_faithful() => ProblemKind::ReplicaBroken,
+        _ => ProblemKind::Other,
+    }
+}
+
+/// The agent's text is the same before and after the fallback to asynchronous replication.
+fn describe<'a>(overview: &Overview, member: &Member, condition: &'a Condition) -> &'a str {
+    if condition.kind == ConditionKind::TooFewReplicas && overview.is_asynchronous(member) {
+        return "no semi-sync replica is connected, and the primary has fallen back to asynchronous replication: its latest \
+                commits exist only on this node";
+    }
+    &condition.reason
 }
 
 /// A server that Pacemaker has not started, or does not manage.
@@ -62,6 +83,8 @@ fn not_managed(context: &ClusterContext, status: &Status, member: &Member) -> Op
                 None => (text + ". Fix the cause, then let Pacemaker try again:", cleanup),
             }
         }
+        // After a clean-up, Pacemaker lists a running server as stopped until it has probed it. A stop deletes the score.
+        (None, None) if context.score(node).is_some() && member.silence().is_none() => return None,
         (None, None) => (
             "the server is not running: Pacemaker has not started it yet".to_owned(),
             format!("crm_resource --why --resource {id} --node {node}"),
@@ -77,7 +100,11 @@ fn not_managed(context: &ClusterContext, status: &Status, member: &Member) -> Op
         ),
         (Some(_), _) => return None,
     };
-    Some(Problem::on(node, text, Some(next)))
+    let kind = match instance {
+        None => ProblemKind::ServerDown,
+        Some(_) => ProblemKind::Other,
+    };
+    Some(Problem::on(node, text, Some(next)).of_kind(kind))
 }
 
 fn waiting_commits(overview: &Overview, primary: &str) -> Problem {
@@ -87,7 +114,7 @@ fn waiting_commits(overview: &Overview, primary: &str) -> Problem {
         overview.alone_after().as_secs()
     );
     let next = format!("{} --vertical --execute 'SHOW REPLICA STATUS'", overview.client());
-    Problem::on(primary, text, Some(next))
+    Problem::on(primary, text, Some(next)).of_kind(ProblemKind::SemiSync)
 }
 
 fn failed_promotion(overview: &Overview, member: &Member) -> Option<Problem> {
@@ -147,7 +174,7 @@ fn failing_connection(overview: &Overview, member: &Member) -> Option<Problem> {
         error.code,
         error.text.trim_end_matches('.')
     );
-    Some(Problem::on(node, text, Some(overview.login_command(source))))
+    Some(Problem::on(node, text, Some(overview.login_command(source))).of_kind(ProblemKind::ReplicaBroken))
 }
 
 fn inaccessible(overview: &Overview, member: &Member) -> Option<Problem> {
@@ -159,11 +186,8 @@ fn inaccessible(overview: &Overview, member: &Member) -> Option<Problem> {
         ),
         Access::Failed(error) => format!("the server is unreachable: {error}. To test the connection:"),
     };
-    Some(Problem::on(
-        &member.node,
-        text,
-        Some(overview.login_command(&member.node)),
-    ))
+    let next = overview.login_command(&member.node);
+    Some(Problem::on(&member.node, text, Some(next)).of_kind(ProblemKind::ServerDown))
 }
 
 fn admin_password(context: &ClusterContext) -> Problem {

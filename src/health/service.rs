@@ -1,13 +1,13 @@
 //! Whether clients can write, and where.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, ConditionKind, Member, Overview};
 use crate::sys::clock;
 
 /// Also the field `service` of `baton status --json`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Service {
@@ -50,7 +50,7 @@ pub(super) fn assess(context: &ClusterContext, overview: &Overview) -> (Service,
         Ok(status) if !status.has_coordinator => return (Service::Starting, None),
         Ok(status) if !status.quorum => return (Service::NoQuorum, None),
         _ if writable.len() > 1 => return (Service::SeveralWritable, None),
-        Ok(_) => context.primary(),
+        Ok(_) => context.primary().or_else(|| unlisted_primary(context, overview)),
         Err(_) => writable.first().map(|node| (*node).to_owned()),
     };
     let Some(node) = &primary else {
@@ -69,6 +69,14 @@ pub(super) fn assess(context: &ClusterContext, overview: &Overview) -> (Service,
         Some(_) => Service::PrimaryReadOnly,
     };
     (service, primary)
+}
+
+/// Pacemaker lists the primary as a replica from a parameter change to its next monitor, and as stopped from a clean-up to its
+/// probe. The node still has the epoch, a writable server and its agent's promotion score.
+fn unlisted_primary(context: &ClusterContext, overview: &Overview) -> Option<String> {
+    let node = &overview.epoch.as_ref()?.node;
+    let has_score = context.score(node).is_some_and(|score| score > 0);
+    (has_score && is_up(context, node) && overview.member(node)?.is_writable()).then(|| node.clone())
 }
 
 pub(super) fn is_up(context: &ClusterContext, node: &str) -> bool {

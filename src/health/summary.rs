@@ -1,17 +1,17 @@
 //! The verdict: whether clients can write, what a failover would do, and what is wrong.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::failover::{self, Candidate, Outcome, Prediction};
 use super::notices::notices;
-use super::problems::{Problem, problems};
+use super::problems::{Problem, ProblemKind, problems};
 use super::service::{self, Service};
 use super::{Health, backlog};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Backlog, Member, Overview};
 
 /// Also what `baton status --json` prints. Fields may be added, none is renamed or removed.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Summary {
     /// Pacemaker resource ID of the database.
@@ -34,19 +34,21 @@ pub(crate) struct Summary {
     pub(crate) nodes: Vec<Row>,
     /// Current problems, most important first.
     pub(crate) problems: Vec<Problem>,
-    /// Pending restarts, stopped events and failed hooks. They do not affect `state`.
+    /// Pending restarts, stopped events, failed hooks and nearly full disks. They do not affect `state`.
     pub(crate) notices: Vec<Problem>,
     #[serde(skip)]
     pub(crate) candidates: Vec<Candidate>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Row {
     /// Node name.
     pub(crate) node: String,
     /// See [node states](concepts.md#node-states).
     pub(crate) role: Role,
+    /// Whether both replication threads run, no filter is set, and the data needs no rebuild.
+    pub(crate) replicating: bool,
     /// Whether this replica sends semi-sync acknowledgements.
     pub(crate) acknowledges: bool,
     /// Replication lag in seconds; null for the primary or if unknown.
@@ -58,7 +60,7 @@ pub(crate) struct Row {
 }
 
 /// The names in JSON are released, and some differ from those in the text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Role {
@@ -127,7 +129,54 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
     }
 }
 
+impl Role {
+    pub(crate) const ALL: [Role; 10] = [
+        Role::Primary,
+        Role::Replica,
+        Role::Quarantined,
+        Role::Writable,
+        Role::Detached,
+        Role::Unreachable,
+        Role::Standby,
+        Role::Joining,
+        Role::Offline,
+        Role::Lost,
+    ];
+
+    /// The name for people.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Role::Primary => "primary",
+            Role::Replica => "replica",
+            Role::Quarantined => "quarantined",
+            Role::Writable => "writable",
+            Role::Detached => "detached",
+            Role::Unreachable => "unreachable",
+            Role::Standby => "standby",
+            Role::Joining => "joining",
+            Role::Offline => "offline",
+            Role::Lost => "lost",
+        }
+    }
+}
+
+impl Row {
+    pub(crate) fn is_working_replica(&self) -> bool {
+        self.role == Role::Replica && self.replicating
+    }
+}
+
 impl Summary {
+    pub(crate) fn row(&self, node: &str) -> Option<&Row> {
+        self.nodes.iter().find(|row| row.node == node)
+    }
+
+    /// The problems, and the notices that need attention soon.
+    pub(crate) fn alarming(&self) -> impl Iterator<Item = &Problem> {
+        let notices = self.notices.iter().filter(|notice| notice.kind != ProblemKind::Other);
+        self.problems.iter().chain(notices)
+    }
+
     pub(crate) fn problems_of<'a>(&'a self, node: &'a str) -> impl Iterator<Item = &'a Problem> {
         let problems = self.problems.iter();
         problems.filter(move |problem| problem.node.as_deref() == Some(node))
@@ -145,6 +194,7 @@ fn row(context: &ClusterContext, overview: &Overview, node: &str, primary: Optio
     Row {
         node: node.to_owned(),
         role: role(context, member, node, is_primary),
+        replicating: replica.is_some_and(Member::is_faithful),
         acknowledges: replica.is_some_and(|member| member.acknowledges),
         seconds_behind: replica.and_then(Member::lag).map(|lag| lag.as_secs()),
         transactions_behind: behind,

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use super::Health;
 use super::failover::Outcome;
+use super::problems::ProblemKind;
 use super::service::Service;
+use super::snapshot::Snapshot;
 use super::summary::{Summary, summarize};
 use crate::cluster::Tools;
 use crate::cluster::configuration::Configuration;
@@ -72,6 +74,16 @@ fn with_faults(nodes: &[&str], faults: &[(usize, Fault)]) -> Summary {
         overview.members[*index].plant(*fault);
     }
     summarize(&context, &overview)
+}
+
+/// What `node` observes `seconds` after its boot.
+pub(crate) fn snapshot(node: &str, seconds: u64, faults: &[(usize, Fault)]) -> Snapshot {
+    let (mut context, mut overview) = cluster(PAIR);
+    node.clone_into(&mut context.own_name);
+    for (index, fault) in faults {
+        overview.members[*index].plant(*fault);
+    }
+    Snapshot::new(&context, &overview, Duration::from_secs(seconds), seconds.cast_signed())
 }
 
 fn verdict(summary: &Summary) -> (Health, Service, Outcome, String) {
@@ -296,4 +308,44 @@ fn a_veto_shapes_the_prediction_and_other_failed_hooks_are_notices() {
     let replica = with(PAIR, "50000", Hook::PostPromote);
     assert_eq!(replica.state, Health::Fine);
     assert!(replica.notices[0].next.as_ref().unwrap().starts_with("grep"));
+}
+
+#[test]
+fn a_primary_that_pacemaker_does_not_list_for_a_moment_is_still_the_primary() {
+    let scored = ("uname=\"n2\"", "uname=\"n1\"");
+    let reload: fn(&mut Status) = |status| status.instances[0].promoted = false;
+    let clean_up: fn(&mut Status) = |status| drop(status.instances.remove(0));
+    for unlist in [reload, clean_up] {
+        for (edit, state) in [(scored, Health::Fine), (("", ""), Health::Critical)] {
+            let (mut context, mut overview) = cluster_with(PAIR, edit);
+            unlist(context.cluster.as_mut().unwrap());
+            assert_eq!(summarize(&context, &overview).state, state, "{edit:?}");
+            overview.members[0].plant(Fault::ReadOnly);
+            assert_eq!(summarize(&context, &overview).service, Service::NoPrimary);
+        }
+    }
+}
+
+#[test]
+fn problems_have_a_kind() {
+    let (mut context, mut overview) = cluster(THREE);
+    overview.members[1].plant(Fault::ApplierBlocked);
+    overview.members[2].plant(Fault::ConnectionFails);
+    context.cluster.as_mut().unwrap().failures.push(Failure {
+        resource: "fence".to_owned(),
+        operation: "monitor".to_owned(),
+        node: "n2".to_owned(),
+        reason: "no route".to_owned(),
+    });
+    let summary = summarize(&context, &overview);
+    let kinds = Vec::from_iter(summary.problems.iter().map(|problem| problem.kind));
+    assert_eq!(
+        kinds,
+        [
+            ProblemKind::ReplicaLag,
+            ProblemKind::ReplicaBroken,
+            ProblemKind::FenceDevice
+        ]
+    );
+    assert!(summary.nodes[1].replicating && !summary.nodes[2].replicating);
 }

@@ -49,23 +49,20 @@ fn cells(row: &Row) -> Vec<String> {
         (Role::Replica | Role::Quarantined, false) => "no",
         _ => "-",
     };
-    let behind = match (row.seconds_behind, row.transactions_behind) {
+    let lag = lag(row).unwrap_or_else(|| "-".to_owned());
+    vec![
+        row.node.clone(),
+        row.role.name().to_owned(),
+        acknowledges.to_owned(),
+        lag,
+    ]
+}
+
+pub(crate) fn lag(row: &Row) -> Option<String> {
+    Some(match (row.seconds_behind, row.transactions_behind) {
         (Some(seconds), Some(count)) if count > 0 => format!("{seconds} s, {}", backlog::transactions(count)),
         (Some(seconds), _) => format!("{seconds} s"),
         (None, Some(count)) if row.role != Role::Primary => backlog::transactions(count),
-        _ => "-".to_owned(),
-    };
-    let role = match row.role {
-        Role::Primary => "primary",
-        Role::Replica => "replica",
-        Role::Quarantined => "quarantined",
-        Role::Writable => "writable",
-        Role::Detached => "detached",
-        Role::Unreachable => "unreachable",
-        Role::Standby => "standby",
-        Role::Joining => "joining",
-        Role::Offline => "offline",
-        Role::Lost => "lost",
-    };
-    vec![row.node.clone(), role.to_owned(), acknowledges.to_owned(), behind]
+        _ => return None,
+    })
 }

@@ -36,6 +36,19 @@ pub(crate) struct Promotion {
     pub(crate) phases: Vec<(u64, String)>,
 }
 
+/// The part of a promotion that ends with a phase.
+pub(crate) struct Step<'a> {
+    pub(crate) phase: &'a str,
+    pub(crate) start: Duration,
+    pub(crate) end: Duration,
+}
+
+impl Step<'_> {
+    pub(crate) fn duration(&self) -> Duration {
+        self.end - self.start
+    }
+}
+
 impl Promotion {
     /// The promotion that opened an epoch. `log` is that of the new primary, and ends soon after the promotion.
     pub(crate) fn of(epoch: &Epoch, previous: Option<&Promotion>, resource: &str, log: &str) -> Promotion {
@@ -69,6 +82,26 @@ impl Promotion {
         let ((_, first), (millis, _)) = (self.phases.first()?, self.phases.last()?);
         let first = Phase::parse(first)?;
         (first == Phase::Requested || first.stops_writes()).then(|| Duration::from_millis(*millis))
+    }
+
+    /// Each phase, with the time since the one before it.
+    pub(crate) fn steps(&self) -> Vec<Step<'_>> {
+        let (mut steps, mut start) = (Vec::new(), Duration::ZERO);
+        for (millis, phase) in &self.phases {
+            let end = Duration::from_millis(*millis).max(start);
+            steps.push(Step { phase, start, end });
+            start = end;
+        }
+        steps
+    }
+
+    /// Whether the primary moved without a failure.
+    pub(crate) fn is_planned(&self) -> bool {
+        match self.phases.first().and_then(|(_, first)| Phase::parse(first)) {
+            Some(Phase::Requested) => true,
+            Some(Phase::ServerFailed | Phase::NodeLost) => false,
+            _ => self.cause == "switchover",
+        }
     }
 
     /// The downtime, if `baton switchover` requested the move.

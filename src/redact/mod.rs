@@ -35,6 +35,23 @@ pub(crate) fn redact_quoted_statement(error: &str) -> String {
     }
 }
 
+/// A server's error quotes values and statements, which may contain quotes or be cut off. So all from the first quote on is
+/// hidden, except MySQL's "transaction 'GTID'", which precedes the name of the table.
+pub(crate) fn redact_row_data(text: &str) -> String {
+    const GTID_FOLLOWS: &str = "failed executing transaction ";
+    let has_code = |(at, word): &(usize, &str)| text[at + word.len()..].starts_with(|c: char| c.is_ascii_digit());
+    let Some((mut start, _)) = text.match_indices("error ").find(has_code) else {
+        return text.to_owned();
+    };
+    while let Some(quote) = text[start..].find(['\'', '"']).map(|offset| start + offset) {
+        match text[quote + 1..].find('\'') {
+            Some(length) if text[..quote].ends_with(GTID_FOLLOWS) => start = quote + length + 2,
+            _ => return format!("{}'{REDACTED}' (`baton status` shows the whole error)", &text[..quote]),
+        }
+    }
+    text.to_owned()
+}
+
 /// Hides the secrets of these `NAME=VALUE` words in a message. Without quotes, the options of `--fence` become separate arguments,
 /// which an error message would repeat.
 pub(crate) fn redact_arguments(message: &str, arguments: &[String]) -> String {
@@ -66,6 +83,33 @@ mod tests {
             ("never_heard_of", "s3cret", false),
         ] {
             assert_eq!(is_public(name, value), public, "{name}={value}");
+        }
+    }
+
+    #[test]
+    fn a_server_error_ends_before_its_first_value() {
+        for (kept, hidden) in [
+            (
+                "error 1062: Could not execute Write_rows_v1 event on table a.b; Duplicate entry ",
+                "'o'brien' for key 'k'",
+            ),
+            (
+                "error 1062: Worker 1 failed executing transaction 'a-b:5' on table a.b; Duplicate entry ",
+                "'x' for key",
+            ),
+            (
+                "n2 cannot be promoted: error 1146: Error ",
+                "'no table' on query. Query: 'INSERT INTO t VALUES ('a', 4111",
+            ),
+        ] {
+            let expected = format!("{kept}'***' (`baton status` shows the whole error)");
+            assert_eq!(redact_row_data(&format!("{kept}{hidden}")), expected);
+        }
+        for harmless in [
+            "the agent's error is long",
+            "the agent's login: error 2013: connection lost",
+        ] {
+            assert_eq!(redact_row_data(harmless), harmless);
         }
     }
 

@@ -1,5 +1,8 @@
 //! Wall clock and host name, for log lines and records. Decisions never read the clock.
 
+use std::time::Duration;
+
+use nix::time::{ClockId, clock_gettime};
 use time::format_description::well_known::Rfc3339;
 use time::macros::format_description;
 use time::{Month, OffsetDateTime, UtcOffset};
@@ -37,6 +40,21 @@ pub(crate) fn local(stamp: &str) -> String {
 /// Milliseconds since 1970, to compare with another machine's.
 pub(crate) fn unix_millis() -> i128 {
     OffsetDateTime::now_utc().unix_timestamp_nanos() / 1_000_000
+}
+
+/// Seconds since 1970.
+pub(crate) fn unix_seconds() -> i64 {
+    OffsetDateTime::now_utc().unix_timestamp()
+}
+
+/// The same for a stamp of [`utc_stamp`].
+pub(crate) fn unix_seconds_of(stamp: &str) -> Option<i64> {
+    Some(OffsetDateTime::parse(stamp, &Rfc3339).ok()?.unix_timestamp())
+}
+
+/// The time since this machine booted, which all its processes agree on and which setting the clock does not change.
+pub(crate) fn uptime() -> Duration {
+    clock_gettime(ClockId::CLOCK_BOOTTIME).map_or(Duration::ZERO, Duration::from)
 }
 
 /// The year and the month of this place.

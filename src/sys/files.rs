@@ -31,6 +31,20 @@ pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
     sync_directory(directory).map_err(failed)
 }
 
+/// Replaces a file under /run that every user may read. Readers never see a part of it, or another mode.
+pub(crate) fn replace_public(path: &Path, bytes: &[u8]) -> Result<()> {
+    let temporary = temporary_name(path);
+    let written = create_private(&temporary).and_then(|mut file| {
+        file.write_all(bytes)?;
+        file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
+        std::fs::rename(&temporary, path)
+    });
+    written.map_err(|error| {
+        let _ = std::fs::remove_file(&temporary);
+        Error::file("cannot write", path, error)
+    })
+}
+
 /// Like [`replace`], with this mode, and creates missing directories.
 pub(crate) fn install(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     create_parent(path)?;
@@ -95,6 +109,13 @@ pub(crate) fn free_space(path: &Path) -> Result<u64> {
 pub(crate) fn size_of_disk(path: &Path) -> Result<u64> {
     let system = statvfs(path).map_err(|errno| Error::file("cannot get the size", path, errno.into()))?;
     Ok(system.blocks().saturating_mul(system.fragment_size()))
+}
+
+/// How full the file system of this path is, as `df` computes it: root's reserve does not count as free.
+pub(crate) fn used_percent(path: &Path) -> Result<u64> {
+    let system = statvfs(path).map_err(|errno| Error::file("cannot get the usage", path, errno.into()))?;
+    let used = system.blocks().saturating_sub(system.blocks_free());
+    Ok((100 * used).div_ceil((used + system.blocks_available()).max(1)))
 }
 
 /// Creates a directory with mode 0700, and its parents.

@@ -20,14 +20,9 @@ pub(crate) struct Finding {
 
 impl Finding {
     fn new(severity: Health, problem: impl Into<String>) -> Finding {
-        let trouble = Problem {
-            node: None,
-            problem: problem.into(),
-            next: None,
-        };
         Finding {
             severity,
-            trouble,
+            trouble: Problem::everywhere(problem, None),
             fix: None,
         }
     }

@@ -12,7 +12,7 @@ use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
 use crate::mysql::state::{AckerStatus, Epoch, Link, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
-    ActionFailure, Backlog, Condition, ConditionKind, Cure, FailedAction, Hook, HookFailure, LongTransaction, Notices,
+    ActionFailure, Backlog, Condition, ConditionKind, Cure, DiskUsage, FailedAction, Hook, HookFailure, LongTransaction, Notices,
 };
 
 pub(crate) struct Overview {
@@ -169,6 +169,16 @@ impl Overview {
                 is_required && primary.has(ConditionKind::TooFewReplicas)
             }
         }
+    }
+
+    /// Whether this primary commits without waiting for a replica.
+    pub(crate) fn is_asynchronous(&self, primary: &Member) -> bool {
+        let has_fallen_back = self.epoch.as_ref().is_some_and(|epoch| epoch.required == 0);
+        has_fallen_back
+            && primary
+                .server
+                .as_ref()
+                .is_ok_and(|server| server.semi_sync.waits_for() == 0)
     }
 
     /// A semi-sync replica that has just stopped replicating, if that makes a failover unpredictable until the primary stops

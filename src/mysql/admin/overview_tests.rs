@@ -15,7 +15,10 @@ pub(crate) enum Fault {
     ApplierBlocked,
     ApplierFailed,
     ConnectionFails,
+    /// The agent has published the applier's error too.
+    DuplicateKey,
     GlobalLock,
+    Lagging,
     NoSemiSyncClient,
     ReadOnly,
     /// Seen from another node.
@@ -86,7 +89,19 @@ impl Member {
             (Fault::ConnectionFails, Some(link)) => {
                 (link.receiver, link.receiver_error) = (Thread::Connecting, error(2026, "certificate has expired"));
             }
-            (Fault::ApplierFailed | Fault::ConnectionFails, None) => panic!("{} is not a replica", self.node),
+            (Fault::DuplicateKey, Some(link)) => {
+                let text =
+                    "Could not execute Write_rows event on table shop.<i>users</i>; Duplicate entry 'ann@example.com'";
+                (link.applier, link.applier_error) = (Thread::Stopped, error(1062, text));
+                self.condition = link.problem().map(|reason| reason.condition());
+            }
+            (Fault::Lagging, Some(link)) => {
+                link.lag = Some(Duration::from_secs(90));
+                self.condition = Some(Reason::Lagging(Duration::from_secs(60)).condition());
+            }
+            (Fault::ApplierFailed | Fault::ConnectionFails | Fault::DuplicateKey | Fault::Lagging, None) => {
+                panic!("{} is not a replica", self.node)
+            }
             (Fault::Silent, _) => self.server = Err("no response".to_owned()),
         }
     }

@@ -262,6 +262,8 @@ impl Reason {
             kind: match self {
                 Reason::AgentRefused(_) => ConditionKind::AdminRefused,
                 Reason::ApplierBlocked(_) => ConditionKind::ApplierBlocked,
+                Reason::DiskFull(_) => ConditionKind::DiskFull,
+                Reason::Lagging(_) => ConditionKind::Lagging,
                 Reason::ReceiverFailed(_) => ConditionKind::ReceiverFailed,
                 Reason::Alone(_) | Reason::TooFewAckers { .. } => ConditionKind::TooFewReplicas,
                 Reason::WritesLocked => ConditionKind::WritesLocked,

@@ -8,12 +8,15 @@ use super::connect;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::dialect;
-use crate::mysql::state::{Disk, Server};
+use crate::mysql::state::{Disk, DiskUsage, Server};
 use crate::ocf::log;
 use crate::sys::files;
 
 /// A file system with less free space is full: commits wait until somebody makes room.
 const LEAST_FREE: u64 = 16 << 20;
+
+/// From this usage on, `baton status` and the alerts warn.
+const NEARLY_FULL_PERCENT: u64 = 90;
 
 /// Errors of a statement that are the disk's fault: ER_DISK_FULL, ER_ERROR_ON_WRITE, ER_GET_ERRNO, ER_RECORD_FILE_FULL,
 /// ER_INNODB_READ_ONLY.
@@ -23,13 +26,27 @@ const LOCK_WAIT_TIMEOUT: u16 = 1205;
 
 /// Checks the free space for the data and for the binary logs. Writes nothing.
 pub(crate) fn room(config: &Config, server: &Server) -> Disk {
-    let binlogs = Path::new(&server.binlog_base).parent();
-    let places = [Some(config.datadir.as_path()), binlogs];
-    let full = places.into_iter().flatten().find_map(|place| {
+    let full = directories(config, &server.binlog_base).find_map(|place| {
         let free = files::free_space(place).ok()?;
         (free < LEAST_FREE).then(|| format!("{} has {} MiB free", place.display(), free >> 20))
     });
     full.map_or(Disk::Fine, Disk::Full)
+}
+
+pub(crate) fn nearly_full(config: &Config, binlog_base: &str) -> Option<DiskUsage> {
+    let usage = |directory: &Path| {
+        Some(DiskUsage {
+            directory: directory.display().to_string(),
+            percent: files::used_percent(directory).ok()?,
+        })
+    };
+    let all = directories(config, binlog_base).filter_map(usage);
+    let fullest = all.min_by_key(|usage| std::cmp::Reverse(usage.percent));
+    fullest.filter(|usage| usage.percent >= NEARLY_FULL_PERCENT)
+}
+
+fn directories<'a>(config: &'a Config, binlog_base: &'a str) -> impl Iterator<Item = &'a Path> {
+    std::iter::once(config.datadir.as_path()).chain(Path::new(binlog_base).parent())
 }
 
 /// Makes the server write a row within `limit`. The row is not replicated, so the write waits for no replica.

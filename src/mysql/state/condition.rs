@@ -19,6 +19,8 @@ pub(crate) struct Condition {
 pub(crate) enum ConditionKind {
     AdminRefused,
     ApplierBlocked,
+    DiskFull,
+    Lagging,
     ReceiverFailed,
     TooFewReplicas,
     WritesLocked,

@@ -26,7 +26,7 @@ pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
 pub(crate) use condition::{ActionFailure, Condition, ConditionKind, Cure, FailedAction};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};
 pub(crate) use hooks::{Hook, HookFailure};
-pub(crate) use notices::{Notices, StoppedEvent};
+pub(crate) use notices::{DiskUsage, Notices, StoppedEvent};
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role};
 pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};
 pub(crate) use semi_sync::{NO_FALLBACK_MS, SemiSync};

@@ -109,7 +109,7 @@ pub(super) const ACTS: &[Act] = &[
             ),
             Shell(Primary, END_REPLICATION),
             Write(1),
-            Expect(Shows(Primary, both("falls back to asynchronous"), 5)),
+            Expect(Shows(Primary, both("back to asynchronous"), 5)),
             Expect(APrimary),
             Sql(
                 Primary,

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::attributes::needing_repair;
 use super::{EpochRead, Host};
-use crate::cluster::{Cluster, Running};
+use crate::cluster::{Cluster, Running, escape_non_ascii};
 use crate::error::{Error, Result};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::observe;
@@ -36,16 +36,9 @@ pub(super) fn json(value: &impl Serialize) -> Result<String> {
     serde_json::to_string(value).map_err(|error| Error::State(format!("cannot write a value as JSON: {error}")))
 }
 
-/// For values with names that a database user has chosen: XML, and thus the CIB, cannot hold every character.
+/// For values with names that a database user has chosen.
 pub(super) fn ascii_json(value: &impl Serialize) -> Result<String> {
-    let mut text = String::new();
-    for unit in json(value)?.encode_utf16() {
-        match u8::try_from(unit) {
-            Ok(byte @ ..0x7f) => text.push(byte.into()),
-            _ => text += &format!("\\u{unit:04x}"),
-        }
-    }
-    Ok(text)
+    Ok(escape_non_ascii(&json(value)?))
 }
 
 impl Host<'_> {

@@ -6,8 +6,8 @@ use super::Host;
 use super::cluster::ascii_json;
 use crate::error::{Error, Result};
 use crate::mysql::dialect::{events, is_denied};
-use crate::mysql::node::LocalServer;
-use crate::mysql::server::outdated;
+use crate::mysql::node::{LocalServer, Store};
+use crate::mysql::server::{disk, outdated};
 use crate::mysql::state::{EventStatus, Liveness, Notices, Role, StoppedEvent, format};
 use crate::ocf::log;
 use crate::sys::files;
@@ -28,6 +28,7 @@ impl Host<'_> {
         if let Liveness::Running(server) = self.liveness()? {
             notices.replaced_binary = outdated::replaced_binary(&server);
         }
+        notices.full_disk = disk::nearly_full(self.config, &self.record()?.binlog_base);
         if notices != Notices::default() {
             let text = ascii_json(&format::versioned(&notices))?;
             if !self.is_marked(NOTICES, "")? {

@@ -1,0 +1,41 @@
+//! The history of promotions, as the commands, the status page and the alerts present it.
+
+use crate::context::ClusterContext;
+use crate::error::seconds;
+use crate::mysql::history::{self, Promotion};
+use crate::mysql::stored;
+
+/// Newest first.
+pub(crate) fn recent(context: &ClusterContext) -> Vec<Promotion> {
+    let mut promotions = history::read(&context.configuration, &context.resource.id);
+    // An epoch that its node has neither recorded nor serves in belongs to a promotion that has not succeeded.
+    let recorded = stored::history(&context.configuration, &context.resource.id).unwrap_or_default();
+    if context.primary().is_none() {
+        promotions.retain(|promotion| recorded.contains(promotion) || !context.is_ready(&promotion.to));
+    }
+    promotions.reverse();
+    promotions
+}
+
+/// The cause, the data loss and the downtime.
+pub(crate) fn outcome(promotion: &Promotion) -> String {
+    let mut parts = vec![promotion.cause.clone()];
+    match (&promotion.from, promotion.proven) {
+        (None, _) => {}
+        (Some(_), true) => parts.push("nothing was lost".to_owned()),
+        (Some(_), false) => parts.push("transactions may have been lost".to_owned()),
+    }
+    parts.extend(promotion.downtime().map(seconds));
+    parts.join("; ")
+}
+
+/// Such as "Failover from n1 to n2".
+pub(crate) fn title(promotion: &Promotion) -> String {
+    let to = &promotion.to;
+    match &promotion.from {
+        None => format!("First promotion of {to}"),
+        Some(from) if from == to => format!("{to} is primary again"),
+        Some(from) if promotion.is_planned() => format!("Switchover from {from} to {to}"),
+        Some(from) => format!("Failover from {from} to {to}"),
+    }
+}

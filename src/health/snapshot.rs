@@ -1,0 +1,73 @@
+//! The verdict and the history without secrets or row data: all that alerts and `baton serve` know about the cluster.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::promotions;
+use super::summary::{Summary, summarize};
+use crate::context::ClusterContext;
+use crate::mysql::admin::overview::Overview;
+use crate::mysql::history::Promotion;
+use crate::mysql::stored;
+use crate::redact::redact_row_data;
+use crate::redact::scrub::Scrubber;
+
+/// Where the observer keeps `RESOURCE.json`.
+pub(crate) const DIRECTORY: &str = "/run/baton-observer";
+/// An older snapshot is stale.
+pub(crate) const MAX_AGE: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Snapshot {
+    /// The node that took it.
+    pub(crate) node: String,
+    /// When the observation began, by that node's uptime.
+    pub(crate) uptime_millis: u64,
+    pub(crate) unix_seconds: i64,
+    /// Whether Pacemaker on that node responded.
+    pub(crate) has_pacemaker: bool,
+    /// Whether the list of problems is complete: Pacemaker has quorum, and the agents' reports were read.
+    pub(crate) is_complete: bool,
+    pub(crate) status: Summary,
+    /// Newest first.
+    pub(crate) history: Vec<Promotion>,
+    /// The last epoch whose entry in the history is final.
+    pub(crate) recorded_epoch: u64,
+}
+
+impl Snapshot {
+    /// `uptime` and `unix_seconds` are the time at which the observation began.
+    pub(crate) fn new(context: &ClusterContext, overview: &Overview, uptime: Duration, unix_seconds: i64) -> Snapshot {
+        let recorded = stored::history(&context.configuration, &context.resource.id).unwrap_or_default();
+        let has_quorum = context.cluster.as_ref().is_ok_and(|status| status.quorum);
+        Snapshot {
+            node: context.own_name.clone(),
+            uptime_millis: u64::try_from(uptime.as_millis()).unwrap_or_default(),
+            unix_seconds,
+            has_pacemaker: context.cluster.is_ok(),
+            is_complete: has_quorum && overview.unheard.is_none(),
+            status: redacted(summarize(context, overview), context),
+            history: promotions::recent(context),
+            recorded_epoch: recorded.last().map_or(0, |promotion| promotion.epoch),
+        }
+    }
+
+    pub(crate) fn age(&self, uptime: Duration) -> Duration {
+        uptime.saturating_sub(Duration::from_millis(self.uptime_millis))
+    }
+}
+
+/// A fence agent's error may repeat its password, and a server's error a row.
+fn redacted(mut summary: Summary, context: &ClusterContext) -> Summary {
+    let mut devices = context.configuration.resources();
+    devices.retain(|resource| resource.agent.starts_with("stonith:"));
+    let scrubber = Scrubber::of_fence_options(devices.into_iter().flat_map(|device| device.parameters));
+    for problem in summary.problems.iter_mut().chain(&mut summary.notices) {
+        problem.problem = redact_row_data(&scrubber.hide_values(&problem.problem));
+    }
+    for text in summary.summary.iter_mut().chain(&mut summary.failover.reason) {
+        *text = redact_row_data(text);
+    }
+    summary
+}
