@@ -54,7 +54,7 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	cargo test --quiet --test cluster -- --repeat 5 server-killed power-off switchover server-frozen
 	LAB_FLAVOUR=sid cargo test --quiet --test cluster -- --repeat 9 switchover-one-way
 	cargo test --quiet --release --test comparison -- --nocapture
-	cargo test --quiet --release --test server --test replication --test netns --test fence cost -- --ignored --nocapture --test-threads 1
+	cargo test --quiet --release --test server --test replication --test netns --test fence --test serve cost -- --ignored --nocapture --test-threads 1
 	cargo test --quiet --test bare cost -- --ignored --nocapture --test-threads 1
 	tests/rebuild-speed
 	failed=0; for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
@@ -77,11 +77,12 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	$(call link,$(AGENTS)/floating-ip)
 	$(call link,$(SBIN)/fence_baton)
 	$(BINARY) generate $(SHARE)
-	$(call put,644,packaging/baton-handover.service,$(UNITS))
+	$(call put,644,packaging/*.service,$(UNITS))
+	$(call put,644,packaging/haproxy.cfg packaging/prometheus-rules.yml,$(SHARE)/baton)
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
 	$(call put,755,packaging/hooks/*,$(SHARE)/baton/hooks)
 	$(call put,644,README.md CHANGELOG.md LICENSE $(NOTICES) $(RUST_NOTICES),$(DOC))
-	$(call put,644,docs/*.md docs/*.svg,$(DOC)/docs)
+	$(call put,644,docs/*.md docs/*.svg $(wildcard docs/*.png),$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)
 
 stage: ## run `make install` into stage/, for the lab

@@ -3,10 +3,12 @@
 //! One binary, several faces (see [`applet`]):
 //! - [`ocf`] is the contract of an OCF resource agent, [`cluster`] is Pacemaker as a store, [`sys`] is the machine;
 //! - [`mysql`], [`floating_ip`] and [`fence`] are the three agents, independent of each other;
-//! - [`cli`] is the `baton` command, built on [`health`], [`operations`], [`setup`] and [`remote`].
+//! - [`cli`] is the `baton` command, built on [`health`], [`operations`], [`setup`] and [`remote`];
+//! - [`observer`] runs the health model as a service, for [`alerts`] and [`serve`].
 //!
 //! Each agent observes, decides (pure), acts, and observes again. docs/architecture.md has the map and the invariants.
 
+mod alerts;
 mod applet;
 mod cli;
 mod cloud;
@@ -17,12 +19,14 @@ mod fence;
 mod floating_ip;
 mod health;
 mod mysql;
+mod observer;
 mod ocf;
 mod operations;
 mod output;
 mod platform;
 mod redact;
 mod remote;
+mod serve;
 mod setup;
 mod sys;
 

@@ -17,7 +17,11 @@ const FILE_LINES: usize = 400;
 const FUNCTION_LINES: usize = 70;
 const SLICES: [&str; 3] = ["mysql", "floating_ip", "fence"];
 /// Everything that decides: the same input gives the same answer.
-const PURE: [&str; 19] = [
+const PURE: [&str; 23] = [
+    "src/alerts/detect.rs",
+    "src/alerts/ledger.rs",
+    "src/serve/checks.rs",
+    "src/serve/routes.rs",
     "src/health/",
     "src/mysql/admin/overview.rs",
     "src/mysql/config/mod.rs",

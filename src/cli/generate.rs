@@ -48,6 +48,7 @@ fn write_manual(place: &Path) -> std::io::Result<()> {
     let (mut baton, fencing) = (Arguments::command(), fence::manual());
     baton.build();
     let commands = baton.get_subcommands().filter(|command| !command.is_hide_set());
+    let commands = commands.flat_map(|command| std::iter::once(command).chain(command.get_subcommands()));
     for command in [&baton, &fencing].into_iter().chain(commands) {
         let page = Man::new(command.clone()).section("8");
         page.source(concat!("baton ", env!("CARGO_PKG_VERSION")))

@@ -1,5 +1,6 @@
 //! What an administrator types: `baton COMMAND`. One file for each command; they may use every agent, and no agent uses them.
 
+mod alerts;
 mod doctor;
 mod explain;
 mod generate;
@@ -18,10 +19,12 @@ use clap::{Parser, Subcommand};
 use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::observer;
 use crate::operations::{loss, rebuild, repair, standby, switchover, tune};
 use crate::output::{self, Consent};
 use crate::redact;
 use crate::remote::join;
+use crate::serve;
 use crate::setup;
 pub(crate) use generate::main as generate;
 
@@ -97,6 +100,13 @@ enum Command {
     Doctor(doctor::Options),
     /// Collect logs, configuration and state of all nodes in a support archive, with secrets redacted
     Report(report::Options),
+    /// Show, configure or test alerts by mail, webhook or program
+    Alerts {
+        #[command(subcommand)]
+        command: Option<alerts::Command>,
+    },
+    /// Serve health checks, Prometheus metrics and a status page over HTTP; needs no privileges
+    Serve(serve::Options),
     /// Move the primary role to another node (planned switchover)
     Switchover {
         /// The node to promote [default: the best candidate]
@@ -171,6 +181,13 @@ enum Command {
     /// Move the primary role away while this node shuts down
     #[command(hide = true)]
     Handover,
+    /// Keep the health snapshot current, and send alerts (baton-observer.service)
+    #[command(hide = true)]
+    Observe {
+        /// Leave the sending of alerts to the other nodes, and exit
+        #[arg(long)]
+        resign: bool,
+    },
     /// Run a task of `baton setup` on this node
     #[command(hide = true)]
     CarryOut,
@@ -204,7 +221,7 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result<Health> {
-    if !nix::unistd::geteuid().is_root() {
+    if !nix::unistd::geteuid().is_root() && !matches!(arguments.command, Command::Serve(_)) {
         return Err(Error::State(
             "this command must run as root, because it reads the cluster's passwords: sudo baton ...".to_owned(),
         ));
@@ -235,6 +252,10 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::History { count, json } => history::run(&context()?, *count, *json),
         Command::Doctor(options) => doctor::run(context, *options),
         Command::Report(options) => report::run(&context()?, options),
+        Command::Alerts { command } => alerts::run(context, command.as_ref()),
+        Command::Serve(options) => serve::run(options, arguments.resource.as_deref()),
+        Command::Observe { resign: false } => observer::run(),
+        Command::Observe { resign: true } => Ok(observer::resign()),
         Command::Switchover { node, dry_run, consent } => {
             switchover::run(&mut context()?, node.as_deref(), *dry_run, consent.yes)
         }

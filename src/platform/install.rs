@@ -20,7 +20,17 @@ pub(crate) const LINKS: [&str; 3] = [
 ];
 pub(crate) const HANDOVER_FILE: &str = "/usr/lib/systemd/system/baton-handover.service";
 /// The files that belong to this binary: path, mode and text.
-const PROGRAM_FILES: [(&str, u32, &str); 3] = [
+const PROGRAM_FILES: [(&str, u32, &str); 5] = [
+    (
+        "/usr/lib/systemd/system/baton-observer.service",
+        0o644,
+        include_str!("../../packaging/baton-observer.service"),
+    ),
+    (
+        "/usr/lib/systemd/system/baton-serve.service",
+        0o644,
+        include_str!("../../packaging/baton-serve.service"),
+    ),
     (
         HANDOVER_FILE,
         0o644,

@@ -4,12 +4,14 @@ pub(crate) mod placeholder;
 pub(crate) mod unit_file;
 
 use std::collections::BTreeMap;
+use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::error::Result;
+use crate::ocf::env::Env;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
@@ -17,6 +19,8 @@ use unit_file::Setting;
 
 /// The last one hands the primary role over before Pacemaker stops.
 pub(crate) const CLUSTER: [&str; 3] = ["corosync.service", "pacemaker.service", "baton-handover.service"];
+pub(crate) const OBSERVER: &str = "baton-observer.service";
+pub(crate) const SERVE: &str = "baton-serve.service";
 pub(crate) const KEEPALIVED: &str = "keepalived.service";
 /// The names under which distributions ship their database unit.
 const DATABASE_UNITS: [&str; 3] = ["mariadb.service", "mysql.service", "mysqld.service"];
@@ -133,6 +137,13 @@ impl Properties {
     }
 }
 
+/// Reports a state such as `READY=1` to systemd, if it started this process as a service of `Type=notify`.
+pub(crate) fn notify(state: &str) {
+    if let Some(socket) = Env::from_process().get("NOTIFY_SOCKET") {
+        let _ = UnixDatagram::unbound().and_then(|sender| sender.send_to(state.as_bytes(), socket));
+    }
+}
+
 pub(crate) fn is_running() -> bool {
     Path::new(RUNTIME_UNITS).is_dir()
 }
@@ -191,7 +202,7 @@ pub(crate) fn drop_in(unit: &str) -> String {
     format!("/etc/systemd/system/{unit}.d/baton.conf")
 }
 
-fn is_active(unit: &str) -> bool {
+pub(crate) fn is_active(unit: &str) -> bool {
     systemctl(&["is-active", "--", unit], Deadline::after(LIMIT)).is_ok()
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::apply::executor::Executor;
 use super::facts::node::{self, NodeFacts, Query};
 use super::fence::FenceDevice;
+use super::monitoring;
 use super::names::{Names, is_this_host};
 use super::options::{AddOptions, CommonOptions, SetupOptions, require_devices};
 use super::plan::files::SharedFiles;
@@ -20,6 +21,7 @@ use super::secrets::{self, Authority};
 use super::session::{self, Session};
 use super::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, ClusterSpec, Mode, PASSWORD_FILE};
 use super::task::Task;
+use crate::alerts::config::AlertConfig;
 use crate::cluster::corosync;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result};
@@ -159,9 +161,12 @@ fn ask_for_source(spec: &mut ClusterSpec, facts: &[NodeFacts], login: &mut Optio
     Ok(false)
 }
 
-/// The checks that the nodes must carry out: fence devices and ports.
+/// The checks that the nodes must carry out: fence devices, alerts and ports.
 fn probe(session: &Session, layout: &Layout<'_>) -> Result<Vec<Problem>> {
     let mut problems = session.failing_fence_devices(layout.spec);
+    if let Some(alerts) = &layout.spec.monitoring.alerts {
+        problems.extend(monitoring::unable_to_send(session, alerts));
+    }
     if !layout.nodes.iter().all(|node| node.in_cluster) {
         problems.extend(session.blocked_ports(layout.spec, &layout.members, layout.server.port)?);
     }
@@ -292,6 +297,10 @@ fn report(layout: &Layout<'_>) -> Result<Health> {
         false => repointing(layout),
     };
     next.push(access::describe(layout.firewall.as_ref(), layout.server.port));
+    next.push(match AlertConfig::load()? {
+        Some(_) => "Alerts are on. To test them: baton alerts test".to_owned(),
+        None => "Nobody is notified of a failover or a broken replica yet: baton alerts set --mail ADDRESS".to_owned(),
+    });
     next.iter().for_each(|line| output::say_wrapped("", line));
     Ok(summary.state)
 }

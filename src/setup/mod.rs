@@ -8,6 +8,7 @@ mod build;
 mod distribute;
 mod facts;
 mod fence;
+mod monitoring;
 mod names;
 mod options;
 mod plan;
@@ -22,6 +23,7 @@ mod vips;
 
 pub(crate) use build::{add, setup};
 pub(crate) use distribute::{apply_config, renew_certificates};
+pub(crate) use monitoring::{remove_alerts, set_alerts};
 pub(crate) use options::{AddOptions, SetupOptions};
 pub(crate) use remove::{remove_all, remove_node};
 pub(crate) use spec::CA_FILE;

@@ -8,8 +8,9 @@ use ipnet::IpNet;
 
 use super::facts::node::corosync_conf;
 use super::fence::{self, FenceDevice};
+use super::monitoring::{self, MonitoringOptions};
 use super::names::Names;
-use super::spec::{ClusterSpec, Mode, Sbd};
+use super::spec::{ClusterSpec, Mode, Monitoring, Sbd};
 use super::timing::Timing;
 use super::vips::Vips;
 use crate::cluster::configuration::{Configuration, Resource};
@@ -63,6 +64,8 @@ pub(crate) struct SetupOptions {
     /// An option file with a database administrator's user and password under [client]. Default: the client's login for root
     #[arg(long, value_name = "FILE", value_parser = |path: &str| std::path::absolute(path))]
     pub(super) defaults_file: Option<PathBuf>,
+    #[command(flatten)]
+    monitoring: MonitoringOptions,
     #[command(flatten)]
     pub(super) common: CommonOptions,
 }
@@ -121,6 +124,7 @@ impl SetupOptions {
                     .push(network.ok_or_else(|| Error::parameter("--client", text, expected))?);
             }
         }
+        spec.monitoring = self.monitoring.monitoring()?;
         spec.timing = match cluster {
             Some(context) if context.has_watchdogs() => watchdog_timing(context),
             _ => self.timing,
@@ -199,6 +203,7 @@ impl AddOptions {
         let mode = Mode::Add { primary, node };
         let mut spec = self.common.spec(mode, nodes, witness.pop(), Vips::of(context), names)?;
         spec.node_ids = node_ids;
+        spec.monitoring = monitoring::current()?;
         if context.has_watchdogs() {
             (spec.sbd, spec.timing) = (Sbd::AlreadyEnabled, watchdog_timing(context));
         }
@@ -255,6 +260,7 @@ impl CommonOptions {
             devices,
             sbd: Sbd::Off,
             discard_old: self.discard_old,
+            monitoring: Monitoring::default(),
         })
     }
 }

@@ -1,13 +1,14 @@
 //! The cluster that a command is to produce.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 
 use super::fence::FenceDevice;
 use super::timing::Timing;
 use super::vips::Vips;
+use crate::alerts::config::AlertConfig;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
 
@@ -20,6 +21,8 @@ pub(crate) const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";
 pub(crate) const CA_KEY_FILE: &str = "/etc/baton/ca.key";
 /// Under /etc/mysql, where AppArmor lets the server read.
 pub(crate) const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
+/// The environment file of baton-serve.service.
+pub(crate) const SERVE_FILE: &str = "/etc/default/baton-serve";
 /// The SQL that lets local users log in through the virtual IP. It has their password hashes.
 pub(crate) const ACCOUNT_SCRIPT: &str = "/var/lib/baton/application-users.sql";
 /// The operating system's user for the server.
@@ -72,6 +75,22 @@ pub(crate) enum Sbd {
     AlreadyEnabled,
 }
 
+/// Where `baton serve` listens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Listen {
+    /// The same on every node: loopback, or all addresses.
+    Address(SocketAddr),
+    /// Each node's Corosync address.
+    NodeAddress { port: u16 },
+}
+
+/// What is to be turned on. None leaves the nodes as they are.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Monitoring {
+    pub(crate) serve: Option<Listen>,
+    pub(crate) alerts: Option<AlertConfig>,
+}
+
 #[derive(Debug, Clone)]
 pub(crate) struct ClusterSpec {
     pub(crate) mode: Mode,
@@ -97,6 +116,7 @@ pub(crate) struct ClusterSpec {
     pub(crate) has_fencing: bool,
     /// Nodes that get a copy delete their current data instead of keeping it.
     pub(crate) discard_old: bool,
+    pub(crate) monitoring: Monitoring,
 }
 
 impl ClusterSpec {

@@ -15,6 +15,7 @@ use super::facts::server_files;
 use super::fence::FenceDevice;
 use super::plan::change::Change;
 use super::plan::step::Phase;
+use crate::alerts::config::AlertConfig;
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision::{self, Installed};
 use crate::output;
@@ -42,6 +43,7 @@ pub(super) enum Task {
     ProbePorts(PortProbe),
     /// Asks a fence device for the status of this node.
     CheckFence(FenceDevice, String),
+    CheckAlerts(AlertConfig),
     ServerFiles(Box<Installed>),
     HasCompleteData,
     Apply(Vec<Change>, Phase),
@@ -76,6 +78,7 @@ fn run(task: Task) -> Result<String> {
         Task::ProbePorts(probe) => answer(Ok(probe.run())),
         Task::Room(datadir) => answer(Ok(provision::room(&datadir))),
         Task::CheckFence(device, node) => answer(device.check_status(&node)),
+        Task::CheckAlerts(config) => answer(config.check()),
         Task::ServerFiles(server) => answer(server_files::collect(&server)),
         Task::HasCompleteData => answer(node::has_complete_data()),
         Task::Apply(changes, phase) => answer(exclusively(|| journal::apply(&changes, phase))),

@@ -7,7 +7,7 @@ use crate::cli::Arguments;
 
 const INTRODUCTION: &str = "# Command reference
 
-Run all commands as root. `baton COMMAND --help` and `man baton-COMMAND` have the same text.
+Run all commands except `baton serve` as root. `baton COMMAND --help` and `man baton-COMMAND` have the same text.
 See also the [exit codes](json.md#exit-codes).
 ";
 
@@ -22,14 +22,17 @@ pub(super) fn page() -> String {
     page += "\n## Global options\n";
     page += &arguments(&baton, |_| true);
     for command in commands {
-        page += &section(command);
+        page += &section(command, command.get_name());
+        for inner in command.get_subcommands() {
+            page += &section(inner, &format!("{} {}", command.get_name(), inner.get_name()));
+        }
     }
     page
 }
 
-fn section(command: &Command) -> String {
+fn section(command: &Command, name: &str) -> String {
     let usage = command.clone().render_usage().to_string();
-    let mut text = format!("\n## baton {}\n\n{}.\n", command.get_name(), about(command));
+    let mut text = format!("\n## baton {name}\n\n{}.\n", about(command));
     let aliases = code_list(command.get_visible_aliases());
     if !aliases.is_empty() {
         text += &format!("\nAlias: {aliases}\n");

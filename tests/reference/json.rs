@@ -5,6 +5,7 @@ use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
 use super::{code_list, table};
+use crate::alerts::alert::Alert;
 use crate::cli::doctor::Diagnosis;
 use crate::cli::explain::Explanation;
 use crate::health::Health;
@@ -29,6 +30,10 @@ pub(super) fn page() -> String {
         section::<Explanation>("explain", "An array with one object for each explained node."),
         section::<Promotion>("history", "An array with one object for each promotion, newest first."),
         section::<Diagnosis>("doctor", "One object."),
+        section::<Alert>(
+            "alerts",
+            "What a [webhook or program](alerts.md) receives. The field `text` has the whole message for a chat.",
+        ),
     ]
     .concat()
 }

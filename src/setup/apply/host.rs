@@ -7,6 +7,7 @@ use ipnet::IpNet;
 
 use super::files as written;
 use super::pacemaker;
+use crate::alerts::store::ledger_file;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision;
@@ -37,6 +38,8 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::AddHost(ip, name) => written::add_host(*ip, name),
         Change::RemoveFile(path) => files::remove(path).and_then(|()| reload(path)),
         Change::Units(verb, units) => verb.apply(units),
+        Change::DisableObserver if systemd::is_active(systemd::SERVE) => Verb::Disable.apply(&[systemd::OBSERVER]),
+        Change::DisableObserver => turn_off(systemd::OBSERVER),
         Change::Sync => run(&Command::new("sync")),
         Change::RemoveStaticVip(vip, path) => interfaces::release(*vip, path),
         Change::AddVip(vip) => add_vip(*vip),
@@ -129,7 +132,20 @@ fn archive_cib() -> Result<()> {
     std::fs::rename(CIB_DIRECTORY, archive).map_err(|error| Error::file("cannot rename", CIB_DIRECTORY, error))
 }
 
+/// An earlier release does not have these units.
+fn turn_off(unit: &str) -> Result<()> {
+    for verb in [Verb::Disable, Verb::Stop] {
+        if verb.would_change(unit) {
+            verb.apply(&[unit])?;
+        }
+    }
+    Ok(())
+}
+
 fn leave_cluster() -> Result<()> {
+    turn_off(systemd::SERVE)?;
+    turn_off(systemd::OBSERVER)?;
+    files::remove(&ledger_file(&default_resource().id))?;
     let mut units = systemd::CLUSTER;
     units.reverse();
     Verb::Disable.apply(&units)?;

@@ -41,6 +41,8 @@ pub(crate) enum Change {
     /// Adds a line to /etc/hosts.
     AddHost(IpAddr, String),
     Units(Verb, Vec<String>),
+    /// Disables the observer, and stops it unless `baton serve` needs it.
+    DisableObserver,
     /// Flushes all file systems, because the drill cuts the power.
     Sync,
     RemoveStaticVip(IpAddr, PathBuf),
@@ -175,6 +177,7 @@ impl Change {
             Change::WriteFile(file) => write_command(file),
             Change::RemoveFile(path) => format!("rm -f {}", path.display()),
             Change::Units(verb, units) => format!("systemctl {} {}", verb.name(), units.join(" ")),
+            Change::DisableObserver => format!("systemctl disable {}", systemd::OBSERVER),
             Change::Sync => "sync".to_owned(),
             Change::CopyFile(file) => format!("# {}: as on the primary", file.path.display()),
             Change::CreateDirectories(directories) => {

@@ -5,6 +5,7 @@ pub(super) mod change;
 pub(super) mod checks;
 pub(super) mod files;
 pub(super) mod layout;
+pub(super) mod monitoring;
 pub(super) mod removal;
 pub(super) mod resources;
 mod servers;

@@ -7,12 +7,13 @@ use ipnet::IpNet;
 use super::change::Change;
 use super::step::{Action, Phase, Step};
 use super::steps::enable;
+use crate::alerts;
 use crate::cluster::corosync::{self, CorosyncConf};
 use crate::mysql::admin::provision::{Installed, Product};
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::systemd::Verb;
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, PASSWORD_FILE};
+use crate::setup::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, PASSWORD_FILE, SERVE_FILE};
 
 /// The cluster as it is before the removal.
 pub(crate) struct Removal<'a> {
@@ -186,6 +187,8 @@ fn leave() -> Vec<Change> {
             PASSWORD_FILE,
             ADMIN_PASSWORD_FILE,
             CA_KEY_FILE,
+            alerts::config::FILE,
+            SERVE_FILE,
             corosync::BOOT_DELAY_FILE,
         ]
         .map(|file| Change::RemoveFile(file.into())),

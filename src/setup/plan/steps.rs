@@ -78,6 +78,7 @@ impl Layout<'_> {
         steps.extend(self.take_over(local, files));
         steps.extend(self.copy_data());
         steps.extend(self.await_vips(local));
+        steps.extend(self.monitoring_steps());
         let roll_back_first = if is_running { names(&new) } else { vec![primary.clone()] };
         Plan { steps, roll_back_first }
     }

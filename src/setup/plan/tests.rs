@@ -43,6 +43,7 @@ pub(super) fn spec(count: u8) -> ClusterSpec {
         sbd: Sbd::Off,
         has_fencing: false,
         discard_old: false,
+        monitoring: Default::default(),
     }
 }
 

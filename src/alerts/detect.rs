@@ -1,0 +1,227 @@
+//! Decides which alerts a series of snapshots calls for.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::alert::{Alert, Event, problem_title, promotion_details, promotion_title};
+use super::ledger::{Ledger, OpenProblem, Topic};
+use crate::health::Health;
+use crate::health::problems::{Problem, ProblemKind};
+use crate::health::service::Service;
+use crate::health::snapshot::Snapshot;
+use crate::health::summary::{Role, Summary};
+
+/// Standby and maintenance mode are intended, until they are forgotten.
+const MAINTENANCE_DELAY: Duration = Duration::from_secs(3600);
+/// The most that one snapshot counts for, after a gap in the observations.
+const LONGEST_STEP: Duration = Duration::from_secs(15);
+/// Longer texts are cut.
+const DETAIL_CHARACTERS: usize = 1000;
+
+/// Filters out problems that pass by themselves, such as those during a failover.
+#[derive(Default)]
+pub(super) struct Detector {
+    levels: BTreeMap<Topic, Level>,
+    last_uptime: Option<Duration>,
+}
+
+struct Level {
+    /// Rises while the problem is present and falls while it is absent, so a problem that comes and goes is reported once.
+    duration: Duration,
+    /// Seconds since 1970.
+    first_seen: i64,
+    last_seen: i64,
+}
+
+impl Detector {
+    /// Every node does this, so that a new sender does not start counting from zero.
+    pub(super) fn observe(&mut self, snapshot: &Snapshot, ledger: &Ledger, delay: Duration) {
+        let (uptime, now) = (Duration::from_millis(snapshot.uptime_millis), snapshot.unix_seconds);
+        let step = self.last_uptime.replace(uptime).map(|last| uptime.saturating_sub(last));
+        let step = step.unwrap_or_default().min(LONGEST_STEP);
+        let present = topics(&snapshot.status);
+        let is_open = |topic: &Topic| ledger.open.iter().any(|open| open.topic == *topic);
+        for (topic, level) in &mut self.levels {
+            if present.contains_key(topic) {
+                level.duration = (level.duration + step).min(threshold(topic, delay));
+                level.last_seen = now;
+            } else if is_open(topic) && !can_have_ended(topic, snapshot) {
+                level.last_seen = now;
+            } else {
+                level.duration = level.duration.min(delay).saturating_sub(step);
+            }
+        }
+        self.levels
+            .retain(|topic, level| present.contains_key(topic) || is_open(topic) || !level.duration.is_zero());
+        for topic in present.keys().chain(ledger.open.iter().map(|open| &open.topic)) {
+            self.levels.entry(topic.clone()).or_insert(Level {
+                duration: if is_open(topic) { delay } else { Duration::ZERO },
+                first_seen: now,
+                last_seen: now,
+            });
+        }
+    }
+
+    /// The alerts that are due after [`Detector::observe`]. The ledger records them as announced.
+    pub(super) fn raise(&self, snapshot: &Snapshot, ledger: &mut Ledger, delay: Duration) -> Vec<Alert> {
+        let mut alerts = promotions(snapshot, ledger);
+        let present = topics(&snapshot.status);
+        for (topic, level) in &self.levels {
+            let open = ledger.open.iter().position(|open| open.topic == *topic);
+            match (open, present.get(topic)) {
+                (None, Some(problems)) if level.duration >= threshold(topic, delay) => {
+                    alerts.push(beginning(snapshot, topic, problems));
+                    let (topic, since) = (topic.clone(), level.first_seen);
+                    ledger.open.push(OpenProblem { topic, since });
+                }
+                (Some(index), None) if level.duration.is_zero() && can_have_ended(topic, snapshot) => {
+                    alerts.push(end(snapshot, &ledger.open.remove(index), level.last_seen));
+                }
+                _ => {}
+            }
+        }
+        for (alert, number) in alerts
+            .iter_mut()
+            .zip(1..)
+            .filter(|(alert, _)| alert.promotion.is_none())
+        {
+            alert.id += &format!("-{number}");
+        }
+        alerts
+    }
+}
+
+fn threshold(topic: &Topic, delay: Duration) -> Duration {
+    match topic.kind {
+        ProblemKind::Maintenance => MAINTENANCE_DELAY.max(delay),
+        _ => delay,
+    }
+}
+
+/// The problems that are present. The two without a node have no text of their own: the verdict says it all.
+fn topics(status: &Summary) -> BTreeMap<Topic, Vec<&Problem>> {
+    let mut topics: BTreeMap<Topic, Vec<&Problem>> = BTreeMap::new();
+    for problem in status.alarming() {
+        // Pacemaker tries a failed fence device on one node after the other.
+        let node = problem
+            .node
+            .clone()
+            .filter(|_| problem.kind != ProblemKind::FenceDevice);
+        let kind = problem.kind;
+        topics.entry(Topic { kind, node }).or_default().push(problem);
+    }
+    let of_cluster = |kind| Topic { kind, node: None };
+    if status.service != Service::Available {
+        topics.insert(of_cluster(ProblemKind::NoPrimary), status.problems.iter().collect());
+    } else if !status.failover_safe && status.problems.is_empty() {
+        topics.insert(of_cluster(ProblemKind::FailoverUnsafe), Vec::new());
+    }
+    topics
+}
+
+/// A problem is also absent when a worse one hides it, or when this node cannot see it. That is not its end.
+fn can_have_ended(topic: &Topic, snapshot: &Snapshot) -> bool {
+    let status = &snapshot.status;
+    let row = topic.node.as_deref().and_then(|node| status.row(node));
+    let works = row.is_none_or(|row| row.role == Role::Primary || row.is_working_replica());
+    match topic.kind {
+        _ if !snapshot.is_complete => false,
+        ProblemKind::FailoverUnsafe => status.failover_safe,
+        ProblemKind::NodeOffline => true,
+        ProblemKind::SemiSync if !status.problems.is_empty() => {
+            works && status.nodes.iter().any(|row| row.acknowledges)
+        }
+        _ => works,
+    }
+}
+
+fn alert(snapshot: &Snapshot, event: Event, title: String) -> Alert {
+    let status = &snapshot.status;
+    let nodes = status.nodes.iter().map(|row| row.node.clone()).collect();
+    Alert::new(event, title, &status.resource, nodes, snapshot.unix_seconds)
+}
+
+fn verdict(snapshot: &Snapshot) -> String {
+    shortened(&format!("Now: {}", snapshot.status.summary.join(" ")))
+}
+
+fn shortened(text: &str) -> String {
+    match text.char_indices().nth(DETAIL_CHARACTERS) {
+        Some((end, _)) => format!("{} ...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+fn promotions(snapshot: &Snapshot, ledger: &mut Ledger) -> Vec<Alert> {
+    // Without quorum, this node's history may be outdated.
+    if !snapshot.is_complete {
+        return Vec::new();
+    }
+    // Promotions from before the alerts were configured are not news.
+    let announced = ledger.epoch.replace(snapshot.recorded_epoch).unwrap_or(u64::MAX);
+    let mut alerts = Vec::new();
+    for promotion in snapshot.history.iter().rev() {
+        if promotion.epoch <= announced || promotion.epoch > snapshot.recorded_epoch || promotion.from.is_none() {
+            continue;
+        }
+        let (event, severity) = match (promotion.is_planned(), promotion.proven) {
+            (true, true) => (Event::Switchover, Health::Fine),
+            (false, true) => (Event::Failover, Health::Degraded),
+            (_, false) => (Event::Failover, Health::Critical),
+        };
+        alerts.push(Alert {
+            id: format!(
+                "{}-epoch-{}-{}",
+                snapshot.status.resource, promotion.epoch, promotion.at
+            ),
+            severity,
+            node: Some(promotion.to.clone()),
+            details: vec![promotion_details(promotion), verdict(snapshot)],
+            promotion: Some(promotion.clone()),
+            ..alert(snapshot, event, promotion_title(promotion))
+        });
+    }
+    alerts
+}
+
+fn beginning(snapshot: &Snapshot, topic: &Topic, problems: &[&Problem]) -> Alert {
+    let mut alert = alert(
+        snapshot,
+        Event::Problem,
+        problem_title(topic.kind, topic.node.as_deref()),
+    );
+    (alert.kind, alert.node) = (Some(topic.kind), topic.node.clone());
+    alert.severity = match topic.kind {
+        ProblemKind::NoPrimary => Health::Critical,
+        _ => Health::Degraded,
+    };
+    for problem in problems {
+        let place = problem
+            .node
+            .as_ref()
+            .map(|node| format!("{node}: "))
+            .unwrap_or_default();
+        alert.details.push(shortened(&format!("{place}{}", problem.problem)));
+        let commands = problem.next.iter().flat_map(|next| next.lines());
+        alert.next.extend(commands.map(str::to_owned));
+    }
+    if alert.next.is_empty() {
+        alert.next.push("baton status".to_owned());
+    }
+    alert.details.push(verdict(snapshot));
+    alert
+}
+
+fn end(snapshot: &Snapshot, open: &OpenProblem, last_seen: i64) -> Alert {
+    let lasted = match (last_seen - open.since).max(0) {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ ..7200 => format!("{} minutes", seconds / 60),
+        seconds => format!("{} hours", seconds / 3600),
+    };
+    Alert {
+        kind: Some(open.topic.kind),
+        node: open.topic.node.clone(),
+        details: vec![format!("The problem lasted about {lasted}."), verdict(snapshot)],
+        ..alert(snapshot, Event::Resolved, format!("Resolved: {}", open.title()))
+    }
+}

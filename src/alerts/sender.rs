@@ -1,0 +1,157 @@
+//! What each node does with a snapshot: it brings its ledger up to date, and if it is the sender, it raises and delivers alerts.
+
+use std::collections::BTreeMap;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use super::config::AlertConfig;
+use super::detect::Detector;
+use super::ledger::{Ledger, Pending};
+use super::receiver::Receiver;
+use super::store::Store;
+use crate::error::Result;
+use crate::health::service::Service;
+use crate::health::snapshot::Snapshot;
+use crate::health::summary::Role;
+use crate::output::printable;
+use crate::sys::deadline::Deadline;
+use crate::sys::parallel::at_once;
+
+/// The pause after a failed delivery doubles from the first to the second.
+const FIRST_RETRY: Duration = Duration::from_secs(2);
+const LAST_RETRY: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(crate) struct Sender {
+    detector: Detector,
+    /// None until the first snapshot, and while no alerts are configured.
+    ledger: Option<Ledger>,
+    /// For each failing receiver, by ID: the last pause, and its end.
+    retries: BTreeMap<String, (Duration, Deadline)>,
+}
+
+impl Sender {
+    pub(crate) fn run(mut self, snapshots: &mpsc::Receiver<Snapshot>) {
+        let mut last_error = None;
+        for snapshot in snapshots {
+            let error = self.step(&snapshot).err().map(|error| error.to_string());
+            if let Some(error) = error.as_ref().filter(|_| error != last_error) {
+                eprintln!("cannot send alerts: {}", printable(error));
+            }
+            last_error = error;
+        }
+    }
+
+    fn step(&mut self, snapshot: &Snapshot) -> Result<()> {
+        let store = Store::new(&snapshot.status.resource, &snapshot.node);
+        let config = match AlertConfig::load() {
+            Ok(Some(config)) => config,
+            unusable => {
+                if std::mem::take(self).ledger.is_some() {
+                    store.withdraw()?;
+                }
+                return unusable.map(drop);
+            }
+        };
+        let published = snapshot.has_pacemaker.then(|| store.published()).transpose()?;
+        let known = self.ledger.clone().unwrap_or_else(|| store.load());
+        let mut ledger = known.latest(published.as_ref().unwrap_or(&BTreeMap::new()));
+        self.detector.observe(snapshot, &ledger, config.delay());
+        let is_sender = is_sender(snapshot, &ledger, published.as_ref());
+        if is_sender {
+            ledger = self.raise(snapshot, &config, ledger);
+        }
+        // The other nodes know of an alert before its delivery begins, in case this one is lost meanwhile.
+        let is_published = published.is_some_and(|all| all.get(&snapshot.node) == Some(&ledger));
+        self.keep(&store, snapshot, &ledger, is_published);
+        if is_sender && self.deliver(&config.receivers, &mut ledger) {
+            ledger.count_change(snapshot.is_complete);
+            self.keep(&store, snapshot, &ledger, false);
+        }
+        Ok(())
+    }
+
+    fn raise(&self, snapshot: &Snapshot, config: &AlertConfig, before: Ledger) -> Ledger {
+        let receivers = Vec::from_iter(config.receivers.iter().map(Receiver::id));
+        let mut ledger = before.clone();
+        ledger.sender.clone_from(&snapshot.node);
+        for alert in self.detector.raise(snapshot, &mut ledger, config.delay()) {
+            eprintln!("alert: {}", printable(&alert.title));
+            let receivers = receivers.clone();
+            ledger.outbox.push(Pending { alert, receivers });
+        }
+        for alert in ledger.prune(&receivers, snapshot.unix_seconds) {
+            eprintln!("giving up on the alert \"{}\"", printable(&alert.title));
+        }
+        if ledger != before {
+            ledger.count_change(snapshot.is_complete);
+        }
+        ledger
+    }
+
+    /// A failure is only logged: the alert about a full disk must go out although the file cannot be written.
+    fn keep(&mut self, store: &Store, snapshot: &Snapshot, ledger: &Ledger, is_published: bool) {
+        if snapshot.has_pacemaker
+            && !is_published
+            && let Err(error) = store.publish(ledger)
+        {
+            let cause = error.to_string();
+            // The command line contains the whole ledger.
+            let cause = cause.rsplit("` ").next().unwrap_or_default();
+            eprintln!("cannot share the state of the alerts with the other nodes: {cause}");
+        }
+        if self.ledger.replace(ledger.clone()).as_ref() != Some(ledger)
+            && let Err(error) = store.save(ledger)
+        {
+            eprintln!("cannot save the state of the alerts: {error}");
+        }
+    }
+
+    /// Each receiver gets its alerts in order, up to the first failure. Returns whether any was delivered.
+    fn deliver(&mut self, receivers: &[Receiver], ledger: &mut Ledger) -> bool {
+        let is_due = |receiver: &&Receiver| self.retries.get(&receiver.id()).is_none_or(|(_, end)| end.expired());
+        let has_mail = |receiver: &&Receiver| !ledger.pending_for(&receiver.id()).is_empty();
+        let due = Vec::from_iter(receivers.iter().filter(is_due).filter(has_mail));
+        let results = at_once(&due, |receiver| {
+            let mut delivered = Vec::new();
+            for alert in ledger.pending_for(&receiver.id()) {
+                if let Err(error) = receiver.deliver(alert) {
+                    return (delivered, Some(error));
+                }
+                delivered.push(alert.id.clone());
+            }
+            (delivered, None)
+        });
+        let mut has_delivered = false;
+        for (receiver, (delivered, error)) in due.iter().zip(results) {
+            let id = receiver.id();
+            delivered.iter().for_each(|alert| ledger.mark_delivered(alert, &id));
+            has_delivered |= !delivered.is_empty();
+            let last = self.retries.remove(&id);
+            if let Some(error) = error {
+                let pause = last.map_or(FIRST_RETRY, |(pause, _)| (2 * pause).min(LAST_RETRY));
+                let error = printable(&error.to_string());
+                eprintln!(
+                    "cannot deliver to {receiver}, retrying in {} s: {error}",
+                    pause.as_secs()
+                );
+                self.retries.insert(id, (pause, Deadline::after(pause)));
+            }
+        }
+        has_delivered
+    }
+}
+
+/// `published` is none if Pacemaker does not respond.
+pub(super) fn is_sender(snapshot: &Snapshot, ledger: &Ledger, published: Option<&BTreeMap<String, Ledger>>) -> bool {
+    match published {
+        Some(_) if snapshot.status.service == Service::Starting => false,
+        Some(published) => ledger.elect(published) == Some(&snapshot.node),
+        // As long as any server responds, its node is likely to be in the cluster and to send. If none does, the last sender reports
+        // that the whole cluster is down.
+        None => {
+            let is_down = snapshot.status.nodes.iter().all(|row| row.role == Role::Unreachable);
+            is_down && ledger.sender == snapshot.node
+        }
+    }
+}

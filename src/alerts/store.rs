@@ -1,0 +1,76 @@
+//! Where the ledger is kept: in a private node attribute for the other nodes, and in a file for the next boot.
+//!
+//! Unlike a change of the CIB, a private attribute does not interrupt a failover. It vanishes with its node, so the nodes that have
+//! one are those that can send.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::ledger::Ledger;
+use crate::cluster::{Cluster, Tools, escape_non_ascii};
+use crate::error::{Error, Result};
+use crate::ocf::env::Env;
+use crate::sys::deadline::Deadline;
+use crate::sys::files;
+
+const DIRECTORY: &str = "/var/lib/baton/alerts";
+const LIMIT: Duration = Duration::from_secs(10);
+
+pub(crate) struct Store {
+    resource: String,
+    node: String,
+}
+
+pub(crate) fn ledger_file(resource: &str) -> PathBuf {
+    Path::new(DIRECTORY).join(format!("{resource}.json"))
+}
+
+impl Store {
+    pub(crate) fn new(resource: &str, node: &str) -> Store {
+        Store {
+            resource: resource.to_owned(),
+            node: node.to_owned(),
+        }
+    }
+
+    /// The ledger of each node that takes part.
+    pub(crate) fn published(&self) -> Result<BTreeMap<String, Ledger>> {
+        let values = self.cluster().private_of_all(&self.attribute())?;
+        let parse = |(node, json): (String, String)| (node, serde_json::from_str(&json).unwrap_or_default());
+        Ok(values.into_iter().map(parse).collect())
+    }
+
+    pub(super) fn publish(&self, ledger: &Ledger) -> Result<()> {
+        self.cluster().set_private(&self.attribute(), &encode(ledger)?)
+    }
+
+    pub(crate) fn withdraw(&self) -> Result<()> {
+        self.cluster().delete_private(&self.attribute())
+    }
+
+    /// An unreadable file costs a repeated alert at most.
+    pub(crate) fn load(&self) -> Ledger {
+        let bytes = files::read(&ledger_file(&self.resource)).ok().flatten();
+        serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default()
+    }
+
+    pub(super) fn save(&self, ledger: &Ledger) -> Result<()> {
+        files::private_directory(Path::new(DIRECTORY))?;
+        files::replace(&ledger_file(&self.resource), encode(ledger)?.as_bytes())
+    }
+
+    fn attribute(&self) -> String {
+        format!("baton-{}-alerts", self.resource)
+    }
+
+    fn cluster(&self) -> Cluster {
+        let tools = Tools::new(Env::from_process().sbin_dir(), Deadline::after(LIMIT));
+        Cluster::outside_action(tools, &self.resource, &self.node)
+    }
+}
+
+fn encode(ledger: &Ledger) -> Result<String> {
+    let json = serde_json::to_string(ledger).map_err(|error| Error::os("encoding the alerts", error))?;
+    Ok(escape_non_ascii(&json))
+}

@@ -1,0 +1,124 @@
+//! `baton observe`: runs the health model every few seconds, and hands each snapshot to `baton serve` and to the alerts.
+//!
+//! It changes nothing in the cluster, and no failover waits for it.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, SyncSender};
+use std::time::{Duration, SystemTime};
+
+use crate::alerts::sender::Sender;
+use crate::alerts::store::Store;
+use crate::cluster::published_file;
+use crate::context::{self, ClusterContext, LOOK, PATIENT};
+use crate::error::{Error, Result};
+use crate::health::Health;
+use crate::health::snapshot::{DIRECTORY, Snapshot};
+use crate::output;
+use crate::platform::systemd;
+use crate::sys::deadline::Deadline;
+use crate::sys::{clock, files};
+
+/// Between observations of a cluster in which nothing happens.
+const INTERVAL: Duration = Duration::from_secs(3);
+/// The same while a change takes effect, and for how long that is assumed.
+const SHORT_INTERVAL: Duration = Duration::from_secs(1);
+const UNSETTLED: Duration = Duration::from_secs(5);
+/// How often the local agent is checked for news.
+const STEP: Duration = Duration::from_millis(100);
+/// How often the configuration is searched for new database resources.
+const DISCOVERY: Duration = Duration::from_secs(60);
+
+pub(crate) fn run() -> Result<Health> {
+    systemd::notify("READY=1");
+    let mut observers: BTreeMap<String, Observer> = BTreeMap::new();
+    let mut discovery = Deadline::after(Duration::ZERO);
+    let mut unsettled = Deadline::after(Duration::ZERO);
+    loop {
+        if observers.is_empty() || discovery.expired() {
+            discover(&mut observers);
+            discovery = Deadline::after(DISCOVERY);
+        }
+        let before = agent_activity(&observers);
+        observers.values_mut().for_each(Observer::observe);
+        systemd::notify("WATCHDOG=1");
+        let next = Deadline::after(if unsettled.expired() { INTERVAL } else { SHORT_INTERVAL });
+        while !next.expired() {
+            next.pause(STEP);
+            if agent_activity(&observers) != before {
+                unsettled = Deadline::after(UNSETTLED);
+                break;
+            }
+        }
+    }
+}
+
+/// Runs whenever the service has stopped. Without Pacemaker, this node has no attribute to withdraw.
+pub(crate) fn resign() -> Health {
+    for resource in context::database_names(LOOK) {
+        let _ = Store::new(&resource, "").withdraw();
+    }
+    Health::Fine
+}
+
+fn discover(observers: &mut BTreeMap<String, Observer>) {
+    let resources = context::database_names(PATIENT);
+    // An unreadable configuration has no resources either.
+    if !resources.is_empty() {
+        for gone in observers.values().filter(|it| !resources.contains(&it.resource)) {
+            let _ = files::remove(&gone.file());
+        }
+        observers.retain(|resource, _| resources.contains(resource));
+    }
+    for resource in resources {
+        observers.entry(resource).or_insert_with_key(|name| Observer::new(name));
+    }
+}
+
+/// Changes as soon as a local agent publishes a new score or problem.
+fn agent_activity(observers: &BTreeMap<String, Observer>) -> Vec<Option<SystemTime>> {
+    let modified = |resource: &String| published_file(resource).metadata().ok()?.modified().ok();
+    observers.keys().map(modified).collect()
+}
+
+struct Observer {
+    resource: String,
+    /// To the thread that sends alerts. It takes a snapshot only while it is idle, so a slow receiver delays nothing here.
+    alerts: SyncSender<Snapshot>,
+    last_error: Option<String>,
+}
+
+impl Observer {
+    fn new(resource: &str) -> Observer {
+        let (alerts, snapshots) = mpsc::sync_channel(0);
+        std::thread::spawn(move || Sender::default().run(&snapshots));
+        Observer {
+            resource: resource.to_owned(),
+            alerts,
+            last_error: None,
+        }
+    }
+
+    fn file(&self) -> PathBuf {
+        Path::new(DIRECTORY).join(format!("{}.json", self.resource))
+    }
+
+    /// After an error the last snapshot stays, and becomes stale.
+    fn observe(&mut self) {
+        let error = self.take_snapshot().err().map(|error| error.to_string());
+        if let Some(error) = error.as_ref().filter(|_| error != self.last_error) {
+            eprintln!("cannot observe {}: {}", self.resource, output::printable(error));
+        }
+        self.last_error = error;
+    }
+
+    fn take_snapshot(&self) -> Result<()> {
+        let (uptime, unix_seconds) = (clock::uptime(), clock::unix_seconds());
+        let context = ClusterContext::find(Some(&self.resource), LOOK)?;
+        let snapshot = Snapshot::new(&context, &context.overview()?, uptime, unix_seconds);
+        let json = serde_json::to_vec(&snapshot).map_err(|error| Error::os("encoding the snapshot", error))?;
+        let _ = self.alerts.try_send(snapshot);
+        files::create_parent(&self.file())?;
+        files::replace_public(&self.file(), &json)
+    }
+}

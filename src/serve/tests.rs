@@ -1,0 +1,121 @@
+//! The responses for snapshots with one fault.
+
+use super::routes::{Reply, Request, respond};
+use crate::error::Error;
+use crate::health::tests::snapshot;
+use crate::mysql::admin::overview::tests::Fault;
+
+const CHECKS: [&str; 8] = [
+    "/primary",
+    "/replica",
+    "/read-only",
+    "/sync",
+    "/async",
+    "/health",
+    "/readiness",
+    "/liveness",
+];
+
+fn request(target: &str) -> Request<'_> {
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    Request {
+        path,
+        query,
+        is_load_balancer: false,
+    }
+}
+
+fn get(node: &str, faults: &[(usize, Fault)], target: &str) -> Reply {
+    respond(&request(target), || Ok(snapshot(node, 0, faults)))
+}
+
+#[test]
+fn each_state_passes_its_checks_and_no_other() {
+    for (node, faults, expected) in [
+        ("n1", &[][..], "/primary /read-only /health /readiness /liveness"),
+        (
+            "n1",
+            &[(0, Fault::GlobalLock)],
+            "/primary /read-only /health /readiness /liveness",
+        ),
+        ("n1", &[(0, Fault::ReadOnly)], "/liveness"),
+        ("n2", &[], "/replica /read-only /sync /health /readiness /liveness"),
+        ("n2", &[(1, Fault::Lagging)], "/health /liveness"),
+        ("n2", &[(1, Fault::ApplierFailed)], "/liveness"),
+        ("n2", &[(1, Fault::ConnectionFails)], "/liveness"),
+        ("n2", &[(1, Fault::Silent)], "/liveness"),
+        ("witness", &[], "/liveness"),
+    ] {
+        let statuses = CHECKS.map(|path| (path, get(node, faults, path).status.as_u16()));
+        assert!(statuses.iter().all(|(_, status)| [200, 503].contains(status)));
+        let passed = statuses
+            .iter()
+            .filter(|(_, status)| *status == 200)
+            .map(|(path, _)| *path);
+        assert_eq!(Vec::from_iter(passed).join(" "), expected, "{node} {faults:?}");
+    }
+}
+
+#[test]
+fn the_lag_parameter_replaces_max_lag() {
+    for (query, status) in [
+        ("lag=89", 503),
+        ("lag=90s", 200),
+        ("x=1&lag=2min", 200),
+        ("lag=1MB", 400),
+        ("lag=", 400),
+    ] {
+        assert_eq!(
+            get("n2", &[(1, Fault::Lagging)], &format!("/replica?{query}")).status,
+            status,
+            "{query}"
+        );
+    }
+    assert_eq!(get("n2", &[(1, Fault::ApplierFailed)], "/replica?lag=1h").status, 503);
+}
+
+#[test]
+fn a_load_balancer_that_checks_the_root_finds_the_primary_only() {
+    let check = Request {
+        is_load_balancer: true,
+        ..request("/")
+    };
+    for (node, status) in [("n1", 200), ("n2", 503)] {
+        assert_eq!(respond(&check, || Ok(snapshot(node, 0, &[]))).status, status);
+        assert_eq!(get(node, &[], "/").status, 200);
+    }
+}
+
+#[test]
+fn without_current_data_nothing_is_healthy() {
+    for path in CHECKS.iter().chain(&["/", "/cluster", "/history", "/metrics"]) {
+        let reply = respond(&request(path), || Err(Error::State("too old".to_owned())));
+        assert!(
+            reply.status == 503 && reply.body.contains("too old"),
+            "{path}: {reply:?}"
+        );
+    }
+}
+
+#[test]
+fn an_error_is_shown_as_text_and_without_its_row() {
+    let broken = &[(1, Fault::DuplicateKey)];
+    for path in ["/", "/cluster", "/history", "/metrics", "/replica"] {
+        assert!(!get("n2", broken, path).body.contains("ann@"), "{path}");
+    }
+    let page = get("n2", broken, "/").body;
+    assert!(page.contains("shop.&lt;i&gt;users") && !page.contains("<i>"), "{page}");
+    assert!(page.contains("<code>baton repair n2</code>"), "{page}");
+}
+
+#[test]
+fn the_lag_of_a_broken_replica_is_infinite() {
+    let metrics = get("n2", &[(1, Fault::DuplicateKey)], "/metrics").body;
+    for line in [
+        r#"baton_replica_lag_seconds{resource="db",node="n2"} +Inf"#,
+        r#"baton_problems{resource="db",node="n2",kind="replica-broken"} 1"#,
+        r#"baton_failover_safe{resource="db",node="n2"} 0"#,
+    ] {
+        assert!(metrics.lines().any(|it| it == line), "{line}\n{metrics}");
+    }
+}
