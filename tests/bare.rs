@@ -23,6 +23,8 @@ mod failures;
 mod hooks;
 #[path = "bare/members.rs"]
 mod members;
+#[path = "bare/monitoring.rs"]
+mod monitoring;
 mod support;
 #[path = "bare/systemd.rs"]
 mod systemd;

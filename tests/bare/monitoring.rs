@@ -1,0 +1,204 @@
+//! A cluster with everything around it: alerts, Prometheus, the status page, HAProxy, the reader virtual IP and a DNS name.
+
+#[path = "monitoring/alerts.rs"]
+mod alerts;
+#[path = "monitoring/browser.rs"]
+mod browser;
+#[path = "monitoring/haproxy.rs"]
+mod haproxy;
+#[path = "monitoring/page.rs"]
+mod page;
+#[path = "monitoring/prometheus.rs"]
+mod prometheus;
+#[path = "monitoring/webhook.rs"]
+mod webhook;
+
+use super::*;
+use alerts::Inbox;
+use haproxy::Proxy;
+use page::Page;
+use prometheus::Prometheus;
+use webhook::Behaviour;
+
+const INSTALL: &str =
+    "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends";
+const PATIENCE: Duration = Duration::from_secs(180);
+/// Its name is HTML, and its row is personal data.
+const TABLE: &str = "shop.`<img src=x onerror=document.title=1>`";
+const ROW: &str = "ann@example.com";
+
+#[test]
+fn a_failover_and_a_broken_replica_are_reported_and_routed_around() {
+    let nodes = Nodes::start(2, "trixie");
+    go_through_a_failover(&nodes, "mariadb");
+}
+
+#[test]
+#[ignore = "eight minutes"]
+fn every_problem_of_a_mysql_cluster_is_reported() {
+    let nodes = Nodes::start(2, "sid");
+    let inbox = go_through_a_failover(&nodes, "mysql");
+    alerts::check_other_problems(&nodes, &inbox);
+    alerts::check_loss_of_the_sender(&nodes, &inbox);
+}
+
+#[test]
+#[ignore = "five minutes"]
+fn monitoring_is_added_to_a_running_cluster_and_follows_its_members() {
+    let nodes = Nodes::start(3, "trixie");
+    nodes.type_there(&nodes.setup(2));
+    nodes.sh("n1", "baton alerts").expect(1);
+    let refusal = words(&nodes.sh("n1", "baton alerts set --mail dba --yes").expect(1).stdout);
+    assert!(
+        refusal.contains("n2: cannot send alerts: /usr/sbin/sendmail is not installed"),
+        "{refusal}"
+    );
+    let inbox = Inbox::prepare(&nodes, &["n1", "n2", "n3"]);
+    nodes.type_there(&format!("{} --serve {}", nodes.setup(2), inbox.setup_options()));
+    nodes.type_there(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
+    nodes.until("n3", "baton alerts && curl --fail http://127.0.0.1:8008/replica");
+    nodes.sh("n1", "curl http://n3:8008/").expect(7);
+    alerts::check_pacemaker_agent(&nodes, &inbox);
+    alerts::check_loss_of_the_sender(&nodes, &inbox);
+    nodes.type_there("baton remove n3 --yes && baton alerts off --yes");
+    let is_clean = "! ls /etc/baton/alerts.json && ! systemctl is-enabled baton-observer";
+    nodes
+        .sh(
+            "n3",
+            &format!("{is_clean} && ! systemctl is-active baton-serve baton-observer"),
+        )
+        .expect(0);
+    nodes
+        .sh(
+            "n2",
+            &format!("{is_clean} && curl --fail http://127.0.0.1:8008/read-only"),
+        )
+        .expect(0);
+}
+
+fn go_through_a_failover<'a>(nodes: &'a Nodes, client: &str) -> Inbox<'a> {
+    let inbox = Inbox::prepare(nodes, &["n1", "n2"]);
+    nodes.start_client();
+    nodes.sql("n1", &format!("CREATE TABLE {TABLE} (mail VARCHAR(50) PRIMARY KEY)"));
+    let (setup, reader) = (nodes.setup(2), addresses::READER);
+    let told = nodes.type_there(&format!(
+        "{setup} --reader-address {reader}/24 --serve=node {}",
+        inbox.setup_options()
+    ));
+    assert!(!told.contains(webhook::TOKEN), "{told}");
+    inbox.check_test_command();
+    check_routes(nodes, "n1", "n2");
+    hooks::install_dns_hook(nodes);
+    let (prometheus, mut page) = (Prometheus::start(nodes), Page::open(nodes, "n2"));
+    prometheus.await_nodes("baton_role{role=\"primary\"} == 1", &["n1"]);
+    page.await_text("n1 is primary since");
+    let (proxy, reads) = (Proxy::start(nodes), addresses::start_reading(nodes));
+
+    inbox.webhook.behave(Behaviour::Hang);
+    a_failover_loses_nothing(nodes, client);
+    hooks::assert_name_resolves_to(nodes, "n2");
+    addresses::check_reads_after_failover(reads);
+    check_routes(nodes, "n2", "n1");
+    proxy.check_failover();
+    inbox.check_failover();
+    page.check_failover();
+    prometheus.await_nodes("baton_role{role=\"primary\"} == 1", &["n2"]);
+    prometheus.await_nodes("ALERTS{alertname=\"BatonFailover\",alertstate=\"firing\"}", &[""]);
+
+    break_replica(nodes);
+    inbox.await_title("Replication broken: n1");
+    page.check_broken_replica();
+    proxy.check_reads_fall_back_to("n2");
+    prometheus.await_nodes("baton_replica_lag_seconds == +Inf", &["n1"]);
+    assert_eq!(passed_checks(nodes, "n1"), "liveness");
+    let public = ["cluster", "history", "metrics", ""]
+        .map(|path| get(nodes, "n1", path).1)
+        .concat();
+    assert!(public.contains("1062") && !public.contains(ROW), "{public}");
+    nodes.sh("n1", "baton repair n1 --yes").expect(0);
+    inbox.await_title("Resolved: Replication broken: n1");
+    inbox.check_each_was_sent_once();
+    check_stale_data(nodes, &mut page);
+    inbox
+}
+
+/// n1 is the replica.
+fn break_replica(nodes: &Nodes) {
+    let (open, close) = match nodes.sh("n1", "command -v mariadb").code {
+        0 => ("", ""),
+        _ => ("SET GLOBAL super_read_only = 0;", "SET GLOBAL super_read_only = 1;"),
+    };
+    let insert = format!("INSERT INTO {TABLE} VALUES ('{ROW}');");
+    nodes.sql("n1", &format!("{open} SET sql_log_bin = 0; {insert} {close}"));
+    nodes.sql("n2", &insert);
+}
+
+/// From this machine, outside the cluster: the status code and the body.
+fn curl(arguments: &[&str]) -> (u16, String) {
+    let mut command = Command::new("curl");
+    command
+        .args([
+            "--silent",
+            "--noproxy",
+            "*",
+            "--max-time",
+            "10",
+            "--write-out",
+            "%{http_code}",
+        ])
+        .args(arguments);
+    let text = run(command).stdout;
+    let (body, code) = text.split_at(text.len() - 3);
+    (code.parse().unwrap(), body.to_owned())
+}
+
+fn authority(nodes: &Nodes, node: &str) -> String {
+    format!("{}.1{}:8008", nodes.net, node.trim_start_matches('n'))
+}
+
+fn get(nodes: &Nodes, node: &str, path: &str) -> (u16, String) {
+    curl(&[&format!("http://{}/{path}", authority(nodes, node))])
+}
+
+fn passed_checks(nodes: &Nodes, node: &str) -> String {
+    let checks = [
+        "primary",
+        "replica?lag=10s",
+        "read-only",
+        "health",
+        "liveness",
+        "readiness",
+    ];
+    Vec::from_iter(checks.into_iter().filter(|path| get(nodes, node, path).0 == 200)).join(" ")
+}
+
+fn check_routes(nodes: &Nodes, primary: &str, replica: &str) {
+    for (node, role) in [(primary, "primary"), (replica, "replica?lag=10s")] {
+        let expected = format!("{role} read-only health liveness readiness");
+        support::eventually(&expected, PATIENCE, || {
+            (passed_checks(nodes, node) == expected).then_some(())
+        });
+    }
+    let cluster: serde_json::Value = serde_json::from_str(&get(nodes, primary, "cluster").1).unwrap();
+    assert_eq!(cluster["primary"], primary);
+    let user = nodes.type_there("ps -o uid= -p $(systemctl show --value --property MainPID baton-serve)");
+    assert_ne!(user.trim(), "0");
+}
+
+/// n2 is the primary.
+fn check_stale_data(nodes: &Nodes, page: &mut Page) {
+    nodes
+        .sh("n2", "systemctl kill --signal STOP --kill-whom main baton-observer")
+        .expect(0);
+    page.await_text("This node has no current status");
+    assert_eq!(passed_checks(nodes, "n2"), "");
+    nodes
+        .sh(
+            "n2",
+            "systemctl kill --signal CONT baton-observer; systemctl stop baton-serve",
+        )
+        .expect(0);
+    page.await_text("This node does not respond");
+    nodes.sh("n2", "systemctl start baton-serve").expect(0);
+    page.await_text("n2 is primary since");
+}
