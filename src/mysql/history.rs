@@ -13,6 +13,8 @@ use crate::sys::clock;
 
 /// How many are kept.
 const KEPT: usize = 20;
+/// The cause in an epoch whose former primary reported its position.
+const SWITCHOVER: &str = "switchover";
 /// `baton switchover` withdraws a request on which Pacemaker has not acted by then.
 pub(crate) const REQUEST_LASTS: Duration = Duration::from_secs(15);
 
@@ -69,6 +71,14 @@ impl Promotion {
             proven: epoch.proven,
             phases,
         };
+        // A crashed server that has restarted in time reports its position, like one that was demoted on purpose.
+        if let Some(former) = epoch
+            .former
+            .as_ref()
+            .filter(|_| epoch.cause == SWITCHOVER && !promotion.is_planned())
+        {
+            promotion.cause = format!("the server of {former} had failed");
+        }
         if let Some(previous) = previous.filter(|_| promotion.downtime().is_some()) {
             promotion.from = Some(previous.to.clone());
             promotion.cause = format!("promoted at attempt {}", epoch.number - previous.epoch);
@@ -95,12 +105,19 @@ impl Promotion {
         steps
     }
 
+    /// Whether the timeline ends with the start of a virtual IP.
+    pub(crate) fn has_address(&self) -> bool {
+        self.phases
+            .last()
+            .is_some_and(|(_, last)| last == Phase::AddressUp.stored())
+    }
+
     /// Whether the primary moved without a failure.
     pub(crate) fn is_planned(&self) -> bool {
         match self.phases.first().and_then(|(_, first)| Phase::parse(first)) {
             Some(Phase::Requested) => true,
             Some(Phase::ServerFailed | Phase::NodeLost) => false,
-            _ => self.cause == "switchover",
+            _ => self.cause == SWITCHOVER,
         }
     }
 

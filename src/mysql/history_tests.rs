@@ -189,3 +189,15 @@ fn the_last_twenty_are_kept_once() {
     assert_eq!((kept.len(), kept[0].epoch), (KEPT, 10));
     assert_eq!(with(kept, promotion(29)), None);
 }
+
+#[test]
+fn a_server_that_restarted_before_the_promotion_had_failed_all_the_same() {
+    let epoch = Epoch {
+        cause: SWITCHOVER.to_owned(),
+        ..epoch_after("n1", 2, true)
+    };
+    for (first, cause) in [(WITHDRAWN, "the server of n1 had failed"), (DEMOTING, SWITCHOVER)] {
+        let log = log(&[(10, first), (11, REPORTED), (12, PROMOTED)]);
+        assert_eq!(Promotion::of(&epoch, None, "db", &log).cause, cause);
+    }
+}

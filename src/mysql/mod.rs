@@ -109,8 +109,10 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         }
         Action::Notify => {
             let outcome = actions::unreadable::notify(&host);
-            if context.notify.moment == Some(Moment::PostPromote) {
-                host.run_due_hook();
+            match context.notify.moment {
+                Some(Moment::PostPromote) => host.run_due_hook(),
+                Some(Moment::PreStart) => best_effort("add the promotion to the history", host.note_before_start()),
+                _ => {}
             }
             outcome
         }

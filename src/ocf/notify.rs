@@ -8,6 +8,7 @@ use super::env::Env;
 /// The point of a transition at which a notification is sent, of those that matter here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Moment {
+    PreStart,
     PostStart,
     PostStop,
     PrePromote,
@@ -18,6 +19,7 @@ pub(crate) enum Moment {
 impl Moment {
     fn parse(kind: &str, operation: &str) -> Option<Moment> {
         match (kind, operation) {
+            ("pre", "start") => Some(Moment::PreStart),
             ("post", "start") => Some(Moment::PostStart),
             ("post", "stop") => Some(Moment::PostStop),
             ("pre", "promote") => Some(Moment::PrePromote),

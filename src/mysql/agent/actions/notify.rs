@@ -25,7 +25,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
         Some(Moment::PostPromote) => after_promotion(resource),
         Some(Moment::PostStart | Moment::PostStop) => replicas_changed(resource)?,
         Some(Moment::PreDemote) => before_demotion(resource)?,
-        None => {}
+        Some(Moment::PreStart) | None => {}
     }
     Ok(Outcome::SUCCESS)
 }

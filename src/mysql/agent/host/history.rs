@@ -46,6 +46,22 @@ impl Host<'_> {
         self.note_own(&epoch)
     }
 
+    /// Called before another server starts. Pacemaker does not monitor a new primary until the former one has recovered from its
+    /// crash, which can take minutes, and the alert about the failover waits for the history.
+    pub(crate) fn note_before_start(&self) -> Result<()> {
+        let record = self.record()?;
+        let Some(epoch) = record.epoch.filter(|_| record.role == Role::Primary) else {
+            return Ok(());
+        };
+        if self.is_marked("history", &epoch.number.to_string())? {
+            return Ok(());
+        }
+        let kept = self.history()?;
+        let awaits_address = kept.last().is_none_or(Promotion::has_address)
+            && !self.promotion(&epoch, &kept, self.context.log_file()).has_address();
+        if awaits_address { Ok(()) } else { self.note_own(&epoch) }
+    }
+
     /// A promotion that fails half-way opens an epoch too, and does not belong in the history.
     pub(crate) fn mark_promoted(&self) -> Result<()> {
         self.mark_as(PROMOTED, &self.record()?.last_opened().to_string())
@@ -81,15 +97,19 @@ impl Host<'_> {
         self.mark_as("history", &number)
     }
 
-    /// Without a log, only the phases are missing.
     fn add_to_history(&self, epoch: &Epoch, log_file: Option<&str>) -> Result<()> {
         let kept = self.history()?;
-        let attempts = kept.last().map_or(1, |last| epoch.number.saturating_sub(last.epoch));
-        let log = log_file.and_then(|path| files::tail(Path::new(path), TAIL * attempts.clamp(1, 16)).ok());
-        let promotion = Promotion::of(epoch, kept.last(), self.instance(), &log.unwrap_or_default());
+        let promotion = self.promotion(epoch, &kept, log_file);
         match with(kept, promotion) {
             Some(all) => self.store_history(&all),
             None => Ok(()),
         }
+    }
+
+    /// Without a log, only the phases are missing.
+    fn promotion(&self, epoch: &Epoch, kept: &[Promotion], log_file: Option<&str>) -> Promotion {
+        let attempts = kept.last().map_or(1, |last| epoch.number.saturating_sub(last.epoch));
+        let log = log_file.and_then(|path| files::tail(Path::new(path), TAIL * attempts.clamp(1, 16)).ok());
+        Promotion::of(epoch, kept.last(), self.instance(), &log.unwrap_or_default())
     }
 }
