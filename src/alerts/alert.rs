@@ -133,6 +133,7 @@ pub(super) fn problem_title(kind: ProblemKind, node: Option<&str>) -> String {
         ProblemKind::SemiSync => "Semi-synchronous replication lost",
         ProblemKind::FenceDevice => "Fence device failing",
         ProblemKind::DiskSpace => "Disk nearly full",
+        ProblemKind::Hook => "Hook failed",
         ProblemKind::Maintenance => "Still in standby or maintenance mode",
         ProblemKind::Other => "Cluster degraded",
     };

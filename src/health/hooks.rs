@@ -1,6 +1,6 @@
 //! Failed hooks. A veto that keeps a node from being promoted now is a problem; every other failure is a notice.
 
-use super::problems::Problem;
+use super::problems::{Problem, ProblemKind};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Hook, HookFailure, Member};
 
@@ -15,7 +15,7 @@ pub(super) fn veto(context: &ClusterContext, member: &Member) -> Option<Problem>
          the hook, run on {node}:",
         reason(veto)
     );
-    Some(Problem::on(node, text, Some(veto.command.clone())))
+    Some(Problem::on(node, text, Some(veto.command.clone())).of_kind(ProblemKind::Hook))
 }
 
 pub(super) fn notices(context: &ClusterContext, member: &Member) -> Vec<Problem> {
@@ -44,7 +44,12 @@ pub(super) fn notices(context: &ClusterContext, member: &Member) -> Vec<Problem>
                 ),
             ),
         };
-        found.push(Problem::on(node, text, Some(next)));
+        // Clients may depend on what the hook of the current primary has not done.
+        let kind = match failure.hook {
+            Hook::PostPromote if member.is_writable() => ProblemKind::Hook,
+            _ => ProblemKind::Other,
+        };
+        found.push(Problem::on(node, text, Some(next)).of_kind(kind));
     }
     found
 }

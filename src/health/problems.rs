@@ -45,6 +45,8 @@ pub(crate) enum ProblemKind {
     FenceDevice,
     /// A server's disk is full or nearly full.
     DiskSpace,
+    /// A hook has vetoed a promotion, or has failed on the new primary.
+    Hook,
     /// Standby or maintenance mode.
     Maintenance,
     /// Anything else.

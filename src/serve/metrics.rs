@@ -12,7 +12,7 @@ use crate::mysql::history;
 use crate::sys::clock;
 
 /// The kinds that `baton status` reports. Each has a sample, also if it is zero.
-const KINDS: [ProblemKind; 9] = [
+const KINDS: [ProblemKind; 10] = [
     ProblemKind::NodeOffline,
     ProblemKind::ServerDown,
     ProblemKind::ReplicaBroken,
@@ -20,6 +20,7 @@ const KINDS: [ProblemKind; 9] = [
     ProblemKind::SemiSync,
     ProblemKind::FenceDevice,
     ProblemKind::DiskSpace,
+    ProblemKind::Hook,
     ProblemKind::Maintenance,
     ProblemKind::Other,
 ];

@@ -15,7 +15,7 @@ pub(super) struct Inbox<'a> {
 
 impl<'a> Inbox<'a> {
     pub(super) fn prepare(nodes: &'a Nodes, names: &'a [&'a str]) -> Inbox<'a> {
-        let install = format!("useradd dba && {INSTALL} exim4-daemon-light curl");
+        let install = format!("useradd --create-home dba && {INSTALL} exim4-daemon-light curl");
         std::thread::scope(|scope| {
             for node in names {
                 scope.spawn(|| finish(&mut nodes.shell(node, &install)));
