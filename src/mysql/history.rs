@@ -13,6 +13,8 @@ use crate::sys::clock;
 
 /// How many are kept.
 const KEPT: usize = 20;
+/// Twice the usual timeout of that operation.
+const LONGEST_DEMOTION: Duration = Duration::from_secs(120);
 /// The cause in an epoch whose former primary reported its position.
 const SWITCHOVER: &str = "switchover";
 /// `baton switchover` withdraws a request on which Pacemaker has not acted by then.
@@ -224,13 +226,31 @@ fn last_move(marks: &[Mark]) -> (Option<&str>, &[Mark]) {
     }
 }
 
+/// Where writes stopped. Pacemaker may announce a demotion and then abandon it, as it does after a parameter change: another
+/// announcement follows, or nothing does.
+fn first_interruption(marks: &[Mark], former: Option<&str>) -> Option<usize> {
+    let phase = |mark: &Mark| Phase::of(mark, former);
+    (0..marks.len()).find(|index| match phase(&marks[*index]) {
+        Some(Phase::Demoting) => {
+            let mut later = marks[index + 1..]
+                .iter()
+                .filter(|mark| phase(mark).is_some())
+                .peekable();
+            let is_followed = later
+                .peek()
+                .is_none_or(|next| next.at - marks[*index].at <= LONGEST_DEMOTION);
+            is_followed && !later.any(|mark| phase(mark) == Some(Phase::Demoting))
+        }
+        other => other.is_some_and(Phase::stops_writes),
+    })
+}
+
 /// The phases of a move away from `former`. Each is listed once, however often Pacemaker started over.
 fn phases(marks: &[Mark], former: Option<&str>) -> Vec<(u64, String)> {
     let Some((attempt, promoted)) = last_attempt(marks) else {
         return Vec::new();
     };
-    let stops_writes = |mark: &Mark| Phase::of(mark, former).is_some_and(Phase::stops_writes);
-    let start = marks[..promoted].iter().position(stops_writes).unwrap_or(attempt);
+    let start = first_interruption(&marks[..promoted], former).unwrap_or(attempt);
     let began = marks[start].at;
     let mut phases = Vec::new();
     if last(&marks[..start], Phase::Requested).is_some_and(|index| began - marks[index].at <= REQUEST_LASTS) {

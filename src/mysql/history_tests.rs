@@ -15,7 +15,7 @@ const ADDRESS: &str = "baton-floating-ip(db-ip)[4] info: start ended with 0 afte
 
 /// Each line with its second.
 fn log(lines: &[(u64, &str)]) -> String {
-    let line = |(second, text): &(u64, &str)| format!("Jan 19 17:00:{second:02}.000 n2 {text}");
+    let line = |(second, text): &(u64, &str)| format!("Jan 19 17:{:02}:{:02}.000 n2 {text}", second / 60, second % 60);
     lines.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
@@ -199,5 +199,21 @@ fn a_server_that_restarted_before_the_promotion_had_failed_all_the_same() {
     for (first, cause) in [(WITHDRAWN, "the server of n1 had failed"), (DEMOTING, SWITCHOVER)] {
         let log = log(&[(10, first), (11, REPORTED), (12, PROMOTED)]);
         assert_eq!(Promotion::of(&epoch, None, "db", &log).cause, cause);
+    }
+}
+
+#[test]
+fn an_abandoned_demotion_is_not_the_beginning() {
+    let lost = "pacemaker-controld [3] (update_peer_state_iter) notice: Node n1 state is now lost | nodeid=1";
+    let crash = [
+        (0, DEMOTING),
+        (20, WITHDRAWN),
+        (21, DEMOTING),
+        (22, REPORTED),
+        (23, PROMOTED),
+    ];
+    let power_cut = [(0, DEMOTING), (600, lost), (602, REPORTED), (603, PROMOTED)];
+    for log in [&crash[..], &power_cut] {
+        assert_eq!(promotion_in(log, true).downtime(), Some(Duration::from_secs(3)));
     }
 }
