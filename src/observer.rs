@@ -85,6 +85,7 @@ struct Observer {
     resource: String,
     /// To the thread that sends alerts. It takes a snapshot only while it is idle, so a slow receiver delays nothing here.
     alerts: SyncSender<Snapshot>,
+    server_responded: bool,
     last_error: Option<String>,
 }
 
@@ -95,6 +96,7 @@ impl Observer {
         Observer {
             resource: resource.to_owned(),
             alerts,
+            server_responded: false,
             last_error: None,
         }
     }
@@ -105,20 +107,30 @@ impl Observer {
 
     /// After an error the last snapshot stays, and becomes stale.
     fn observe(&mut self) {
-        let error = self.take_snapshot().err().map(|error| error.to_string());
+        let error = self.publish().err().map(|error| error.to_string());
         if let Some(error) = error.as_ref().filter(|_| error != self.last_error) {
             eprintln!("cannot observe {}: {}", self.resource, output::printable(error));
         }
         self.last_error = error;
     }
 
-    fn take_snapshot(&self) -> Result<()> {
-        let (uptime, unix_seconds) = (clock::uptime(), clock::unix_seconds());
-        let context = ClusterContext::find(Some(&self.resource), LOOK)?;
-        let snapshot = Snapshot::new(&context, &context.overview()?, uptime, unix_seconds);
+    fn publish(&mut self) -> Result<()> {
+        let mut snapshot = self.take_snapshot(LOOK)?;
+        // A failed health check makes a load balancer close all sessions, which a short stall of the server does not justify. Only
+        // then is the longer limit used, because waiting for a dead peer would delay the news of a promotion.
+        if self.server_responded && !snapshot.own_server_responds() {
+            snapshot = self.take_snapshot(PATIENT)?;
+        }
+        self.server_responded = snapshot.own_server_responds();
         let json = serde_json::to_vec(&snapshot).map_err(|error| Error::os("encoding the snapshot", error))?;
         let _ = self.alerts.try_send(snapshot);
         files::create_parent(&self.file())?;
         files::replace_public(&self.file(), &json)
+    }
+
+    fn take_snapshot(&self, limit: Duration) -> Result<Snapshot> {
+        let (uptime, unix_seconds) = (clock::uptime(), clock::unix_seconds());
+        let context = ClusterContext::find(Some(&self.resource), limit)?;
+        Ok(Snapshot::new(&context, &context.overview()?, uptime, unix_seconds))
     }
 }

@@ -42,6 +42,8 @@ use support::{Ended, run};
 
 const LAB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/vagrant/lab");
 const PACKAGES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/packages");
+const INSTALL: &str =
+    "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends";
 
 const SHOP: &str =
     "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); CREATE TABLE shop.log (id INT);
@@ -191,6 +193,15 @@ impl Nodes {
         self.sh(node, &format!("{client} <<'END'\n{statements}\nEND"))
             .expect(0)
             .stdout
+    }
+
+    /// Changes a replica's data without a GTID.
+    fn write_unlogged(&self, node: &str, statement: &str) {
+        let (open, close) = match self.sh(node, "command -v mariadb").code {
+            0 => ("", ""),
+            _ => ("SET GLOBAL super_read_only = 0;", "SET GLOBAL super_read_only = 1;"),
+        };
+        self.sql(node, &format!("{open} SET sql_log_bin = 0; {statement}; {close}"));
     }
 
     fn reboot(&self, nodes: &[&str]) {

@@ -127,7 +127,7 @@ fn missing_stale_and_unreadable_data_is_unhealthy() {
     assert_response(&server.get("/primary"), 503, "systemctl status baton-observer");
     server.observe("db", -600);
     assert_response(&server.get("/primary"), 200, "\"role\": \"primary\"");
-    server.observe("db", 11);
+    server.observe("db", 16);
     for path in ["/primary", "/liveness", "/metrics", "/"] {
         assert_response(&server.get(path), 503, " s old");
     }

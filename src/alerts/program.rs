@@ -1,15 +1,14 @@
 //! Runs a program for an alert. It gets the JSON on stdin, and the variables of a Pacemaker alert agent, so those work unchanged.
 
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::alert::Alert;
 use super::webhook;
 use crate::error::{Error, Result};
 use crate::health::Health;
-use crate::sys::clock;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
+use crate::sys::{clock, script};
 
 /// The path and the arguments. A path that exists needs no quotes.
 pub(super) fn parse_command(command: &str) -> Result<(String, Vec<String>)> {
@@ -27,14 +26,10 @@ pub(super) fn parse_command(command: &str) -> Result<(String, Vec<String>)> {
 }
 
 pub(super) fn check(path: &str) -> Result<()> {
-    let metadata =
-        std::fs::metadata(path).map_err(|error| Error::file("cannot find the alert program", path, error))?;
-    if !metadata.is_file() || metadata.mode() & 0o100 == 0 || metadata.uid() != 0 || metadata.mode() & 0o022 != 0 {
-        return Err(Error::State(format!(
-            "{path} must be an executable file that only root can write"
-        )));
+    match script::defect(Path::new(path)) {
+        Some(defect) => Err(Error::State(format!("{path} cannot run: {defect}"))),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 pub(super) fn run(path: &str, arguments: &[String], alert: &Alert, deadline: Deadline) -> Result<()> {

@@ -5,7 +5,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::promotions;
-use super::summary::{Summary, summarize};
+use super::service::Service;
+use super::summary::{Role, Summary, summarize};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::Overview;
 use crate::mysql::history::Promotion;
@@ -16,7 +17,7 @@ use crate::redact::scrub::Scrubber;
 /// Where the observer keeps `RESOURCE.json`.
 pub(crate) const DIRECTORY: &str = "/run/baton-observer";
 /// An older snapshot is stale.
-pub(crate) const MAX_AGE: Duration = Duration::from_secs(10);
+pub(crate) const MAX_AGE: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Snapshot {
@@ -50,6 +51,13 @@ impl Snapshot {
             status: redacted(summarize(context, overview), context),
             history: promotions::recent(context),
             recorded_epoch: recorded.last().map_or(0, |promotion| promotion.epoch),
+        }
+    }
+
+    pub(crate) fn own_server_responds(&self) -> bool {
+        match self.status.row(&self.node).map(|row| row.role) {
+            Some(Role::Primary) => self.status.service != Service::PrimaryUnreachable,
+            role => role != Some(Role::Unreachable),
         }
     }
 

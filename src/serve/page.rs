@@ -146,7 +146,8 @@ fn node(status: &Summary, row: &Row) -> String {
         _ => "warning",
     };
     let mut facts = Vec::from_iter(text::lag(row).map(|lag| format!("Lag: {lag}")));
-    facts.extend(row.backlog.as_ref().map(backlog::progress));
+    let backlog = row.backlog.as_ref().filter(|_| row.replicating);
+    facts.extend(backlog.map(backlog::progress));
     if status.failover.successors.contains(&row.node) {
         facts.push("Takes over if the primary fails".to_owned());
     }
@@ -159,7 +160,7 @@ fn node(status: &Summary, row: &Row) -> String {
 }
 
 fn history(history: &[Promotion]) -> String {
-    let shown = &history[..history.len().min(PROMOTIONS)];
+    let shown = Vec::from_iter(history.iter().filter(|it| it.from.is_some()).take(PROMOTIONS));
     // One scale for all, so that a slow failover looks slow.
     let ends = shown.iter().filter_map(|promotion| promotion.phases.last());
     let scale = Duration::from_millis(ends.map(|(millis, _)| *millis).max().unwrap_or_default().max(1));
@@ -173,7 +174,7 @@ fn history(history: &[Promotion]) -> String {
 fn promotion(promotion: &Promotion, scale: Duration) -> String {
     let percent = |time: Duration| 100.0 * time.div_duration_f64(scale);
     let mut rows = String::new();
-    for step in promotion.steps().iter().filter(|_| promotion.from.is_some()) {
+    for step in promotion.steps() {
         rows += &format!(
             "<tr><th>{}</th><td><svg aria-hidden=\"true\"><rect x=\"{:.1}%\" width=\"{:.1}%\" height=\"100%\" rx=\"2\"/></svg></td>\
              <td>{}</td></tr>",
@@ -183,11 +184,7 @@ fn promotion(promotion: &Promotion, scale: Duration) -> String {
             seconds(step.end)
         );
     }
-    let class = if promotion.proven || promotion.from.is_none() {
-        ""
-    } else {
-        " bad"
-    };
+    let class = if promotion.proven { "" } else { " bad" };
     format!(
         "<li class=\"card{class}\"><h3>{} <span>{}</span></h3><p>{}</p><table>{rows}</table></li>",
         escape(promotions::title(promotion)),

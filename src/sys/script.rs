@@ -131,7 +131,9 @@ pub(crate) fn defect(path: &Path) -> Option<String> {
     let metadata = match std::fs::metadata(path) {
         Ok(metadata) => metadata,
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            return Some("the file does not exist (copy it to every node; the path cannot have arguments)".to_owned());
+            return Some(
+                "the file does not exist (copy it to every node; a hook's path cannot have arguments)".to_owned(),
+            );
         }
         Err(error) => return Some(error.to_string()),
     };

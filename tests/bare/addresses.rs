@@ -92,14 +92,7 @@ pub(super) fn check_reads_after_failover(client: ReadingClient<'_>) {
 /// n2 is the primary of two nodes. Its replica fails on a duplicate key, and is repaired.
 fn check_fallback(nodes: &Nodes) {
     let client = ReadingClient::start(nodes, READER, "n1 replica");
-    let unlogged = |statement: &str| {
-        let (open, close) = match nodes.sh("n1", "command -v mariadb").code {
-            0 => ("", ""),
-            _ => ("SET GLOBAL super_read_only = 0;", "SET GLOBAL super_read_only = 1;"),
-        };
-        nodes.sql("n1", &format!("{open} SET sql_log_bin = 0; {statement}; {close}"))
-    };
-    unlogged("INSERT INTO shop.orders VALUES (-1)");
+    nodes.write_unlogged("n1", "INSERT INTO shop.orders VALUES (-1)");
     nodes.sql("n2", "INSERT INTO shop.orders VALUES (-1)");
     client.wait_for("n2 primary");
     let status = words(&nodes.sh("n2", "baton status").stdout);
@@ -107,7 +100,7 @@ fn check_fallback(nodes: &Nodes) {
         status.contains("n2 serves reads at") && status.contains("1062"),
         "{status}"
     );
-    unlogged("DELETE FROM shop.orders WHERE id = -1");
+    nodes.write_unlogged("n1", "DELETE FROM shop.orders WHERE id = -1");
     nodes.sql("n1", "START REPLICA");
     client.wait_for("n1 replica");
     let reads = client.stop();

@@ -3,8 +3,6 @@
 use super::*;
 
 const PAGE: &str = include_str!("../../docs/hooks.md");
-const INSTALL: &str =
-    "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends";
 /// A name server with one zone, which never contacts another one.
 const ZONE: &str = r#"
     printf '$TTL 60\n@ SOA ns root 1 60 60 60 60\n@ NS ns\nns A %s\n' $NET.11 >/var/lib/bind/example.com.zone

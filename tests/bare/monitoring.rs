@@ -20,8 +20,6 @@ use page::Page;
 use prometheus::Prometheus;
 use webhook::Behaviour;
 
-const INSTALL: &str =
-    "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends";
 const PATIENCE: Duration = Duration::from_secs(180);
 /// Its name is HTML, and its row is personal data.
 const TABLE: &str = "shop.`<img src=x onerror=document.title=1>`";
@@ -38,6 +36,9 @@ fn a_failover_and_a_broken_replica_are_reported_and_routed_around() {
 fn every_problem_of_a_mysql_cluster_is_reported() {
     let nodes = Nodes::start(2, "sid");
     let inbox = go_through_a_failover(&nodes, "mysql");
+    let stall = "(pkill -STOP -x mysqld; sleep 4; pkill -CONT -x mysqld) &
+        for _ in $(seq 30); do curl --silent --fail http://$NET.12:8008/primary || failed=yes; sleep 0.2; done; wait; [ -z \"$failed\" ]";
+    nodes.sh("n2", stall).expect(0);
     alerts::check_other_problems(&nodes, &inbox);
     alerts::check_loss_of_the_sender(&nodes, &inbox);
 }
@@ -105,7 +106,9 @@ fn go_through_a_failover<'a>(nodes: &'a Nodes, client: &str) -> Inbox<'a> {
     prometheus.await_nodes("baton_role{role=\"primary\"} == 1", &["n2"]);
     prometheus.await_nodes("ALERTS{alertname=\"BatonFailover\",alertstate=\"firing\"}", &[""]);
 
-    break_replica(nodes);
+    let insert = format!("INSERT INTO {TABLE} VALUES ('{ROW}')");
+    nodes.write_unlogged("n1", &insert);
+    nodes.sql("n2", &insert);
     inbox.await_title("Replication broken: n1");
     page.check_broken_replica();
     proxy.check_reads_fall_back_to("n2");
@@ -115,22 +118,12 @@ fn go_through_a_failover<'a>(nodes: &'a Nodes, client: &str) -> Inbox<'a> {
         .map(|path| get(nodes, "n1", path).1)
         .concat();
     assert!(public.contains("1062") && !public.contains(ROW), "{public}");
-    nodes.sh("n1", "baton repair n1 --yes").expect(0);
+    nodes.write_unlogged("n1", &format!("DELETE FROM {TABLE}"));
+    nodes.sql("n1", "START REPLICA");
     inbox.await_title("Resolved: Replication broken: n1");
     inbox.check_each_was_sent_once();
     check_stale_data(nodes, &mut page);
     inbox
-}
-
-/// n1 is the replica.
-fn break_replica(nodes: &Nodes) {
-    let (open, close) = match nodes.sh("n1", "command -v mariadb").code {
-        0 => ("", ""),
-        _ => ("SET GLOBAL super_read_only = 0;", "SET GLOBAL super_read_only = 1;"),
-    };
-    let insert = format!("INSERT INTO {TABLE} VALUES ('{ROW}');");
-    nodes.sql("n1", &format!("{open} SET sql_log_bin = 0; {insert} {close}"));
-    nodes.sql("n2", &insert);
 }
 
 /// From this machine, outside the cluster: the status code and the body.

@@ -108,6 +108,7 @@ impl<'a> Inbox<'a> {
         support::eventually("a retry", PATIENCE, || (self.webhook.refused() > refused).then_some(()));
         self.webhook.behave(Behaviour::Accept);
         let alert = self.await_title(title);
+        assert_eq!(alert["promotion"]["phases"][0][1], "the server had failed", "{alert}");
         assert_eq!(
             (&alert["event"], &alert["promotion"]["proven"]),
             (&"failover".into(), &true.into())
@@ -169,7 +170,7 @@ pub(super) fn check_other_problems(nodes: &Nodes, inbox: &Inbox<'_>) {
     let text = inbox.check_problem("n1", &cause, &cure, "Fence device failing");
     assert!(text.contains("missing.sock"), "{text}");
 
-    // The binary logs' directory is checked like the data's, and only the agent's view of it has to be full.
+    // The data moves to a small file system for a while.
     nodes.sh("n1", "baton standby n1 --yes").expect(0);
     let small_disk = "cp -a /var/lib/mysql /srv/data && mount -t tmpfs -o size=1g tmpfs /var/lib/mysql && cp -a /srv/data/. /var/lib/mysql";
     nodes.type_there(&format!("{small_disk} && baton unstandby n1"));

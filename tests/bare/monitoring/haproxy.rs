@@ -66,13 +66,18 @@ impl<'a> Proxy<'a> {
         answers.join(" ")
     }
 
-    /// n1's server was killed, and is a replica again. Errors are allowed during the failover only, and no write goes to a replica.
+    /// n1's server was killed, and is a replica again. Writes fail during the failover only, and none goes to a replica.
     pub(super) fn check_failover(&self) {
         self.await_server(WRITES, "n2");
         self.await_server(READS, "n1");
         let (writes, reads) = (self.course(WRITES), self.course(READS));
         assert!(["n1 error n2", "n1 n2"].contains(&writes.as_str()), "{writes}");
-        assert!(["n2 error n2 n1", "n2 n1"].contains(&reads.as_str()), "{reads}");
+        // A returning replica restarts its receiver to turn on semi-sync, so it may come and go once more.
+        assert!(reads.starts_with("n2") && reads.contains("n1"), "{reads}");
+        self.0.until(
+            "n1",
+            &format!("[ $(tail -n 10 /tmp/port-{READS} | grep -c ' n1$') = 10 ]"),
+        );
         let attempts = self.attempts(WRITES);
         let stored = self.0.sql("n2", "SELECT id FROM shop.proxied");
         for (number, answer) in attempts {

@@ -1,4 +1,4 @@
-//! The status page in a browser that stays open. The screenshots go to target/tmp/status-page.
+//! The status page in a browser that stays open. The screenshots go to `status-page` in Cargo's directory for test files.
 
 use base64::Engine;
 use serde_json::json;
