@@ -165,7 +165,11 @@ fn ask_for_source(spec: &mut ClusterSpec, facts: &[NodeFacts], login: &mut Optio
 fn probe(session: &Session, layout: &Layout<'_>) -> Result<Vec<Problem>> {
     let mut problems = session.failing_fence_devices(layout.spec);
     if let Some(alerts) = &layout.spec.monitoring.alerts {
-        problems.extend(monitoring::unable_to_send(session, alerts));
+        problems.extend(monitoring::unable_to_send(
+            session,
+            layout.spec.database_nodes(),
+            alerts,
+        ));
     }
     if !layout.nodes.iter().all(|node| node.in_cluster) {
         problems.extend(session.blocked_ports(layout.spec, &layout.members, layout.server.port)?);

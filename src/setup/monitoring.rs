@@ -85,19 +85,24 @@ pub(super) fn current() -> Result<Monitoring> {
 }
 
 /// The nodes that lack a program for these alerts.
-pub(super) fn unable_to_send(session: &Session, config: &AlertConfig) -> Vec<Problem> {
+pub(super) fn unable_to_send(session: &Session, nodes: &[String], config: &AlertConfig) -> Vec<Problem> {
     let check = |node| {
         let error = session::query::<()>(node, &Task::CheckAlerts(config.clone())).err()?;
-        Some(Problem::on(&node.name, format!("cannot send alerts: {error}"), None))
+        // The error names the node.
+        Some(Problem::everywhere(error.to_string(), None))
     };
-    session.nodes.iter().filter_map(check).collect()
+    session
+        .nodes
+        .iter()
+        .filter(|node| nodes.contains(&node.name))
+        .filter_map(check)
+        .collect()
 }
 
-/// Includes a witness, which may be the only node left to report an outage.
 pub(crate) fn set_alerts(context: &mut ClusterContext, config: &AlertConfig, yes: bool) -> Result<Health> {
-    let nodes = context.configuration.nodes();
+    let nodes = context.nodes();
     let session = Session::of_cluster(context, &nodes)?;
-    let problems = unable_to_send(&session, config);
+    let problems = unable_to_send(&session, &nodes, config);
     if !problems.is_empty() {
         problems.iter().for_each(Problem::print);
         output::say("Nothing was changed. Fix these errors and rerun the command.");
@@ -126,7 +131,7 @@ pub(crate) fn set_alerts(context: &mut ClusterContext, config: &AlertConfig, yes
 }
 
 pub(crate) fn remove_alerts(context: &mut ClusterContext, yes: bool) -> Result<Health> {
-    let nodes = context.configuration.nodes();
+    let nodes = context.nodes();
     let session = Session::of_cluster(context, &nodes)?;
     let changes = vec![
         Change::RemoveFile(config::FILE.into()),

@@ -140,6 +140,7 @@ fn a_third_machine_only_votes() {
     nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
     let status = nodes.sh("n1", "baton status").expect(0).stdout;
     assert!(status.contains("n2") && !status.contains("n3"), "{status}");
+    nodes.sh("n3", "baton status").expect(0);
     // Whatever it serves itself goes on.
     let own = "systemctl is-active mariadb && ! ls /etc/mysql/mariadb.conf.d/zz-baton.cnf";
     nodes.sh("n3", own).expect(0);

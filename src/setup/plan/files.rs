@@ -9,6 +9,7 @@ use crate::cluster::corosync::CorosyncConf;
 use crate::mysql::admin::provision::AdminLogin;
 use crate::platform::deb::Package;
 use crate::setup::facts::server_files::{CONFIG_DIRECTORY, ServerFiles};
+use crate::setup::spec::CA_FILE;
 
 /// What was read or generated for a plan. Not `Debug`: most of it is secret.
 #[derive(Default)]
@@ -52,6 +53,12 @@ impl Layout<'_> {
         let text = settings::with_server_id(&text, group, self.server_ids[node]);
         changes.extend([Change::write(product.settings_file(), text), Change::Tune]);
         changes
+    }
+
+    /// A witness has no server, but `baton status` there verifies the others.
+    pub(super) fn witness_files(&self, node: &str, files: &SharedFiles) -> Option<Change> {
+        let needs_ca = self.spec.is_witness(node) && !files.ca_certificate.is_empty();
+        needs_ca.then(|| Change::write(CA_FILE, files.ca_certificate.as_str()))
     }
 
     /// The primary's settings that change at the cutover, one per line.

@@ -14,7 +14,11 @@ impl Layout<'_> {
     /// A running cluster keeps its monitoring unless options change it, and a new node gets the same.
     pub(super) fn monitoring_steps(&self) -> Vec<Step> {
         let is_new = |node: &str| !matches!(&self.spec.mode, Mode::Add { node: added, .. } if added != node);
-        let members = || self.members.iter().filter(|member| is_new(&member.name));
+        let members = || {
+            self.members
+                .iter()
+                .filter(|it| is_new(&it.name) && !self.spec.is_witness(&it.name))
+        };
         let mut steps = Vec::new();
         if let Some(config) = &self.spec.monitoring.alerts {
             steps.extend(alerts_step(config, members().map(|member| member.name.clone())));

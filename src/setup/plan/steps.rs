@@ -119,6 +119,7 @@ impl Layout<'_> {
                 .iter()
                 .map(|(path, secret)| Change::write_secret(path, secret)),
         );
+        changes.extend(self.witness_files(&node.node, files));
         if let Some(firewall) = firewall {
             changes.push(Change::write(firewall::RULES, firewall.rules()));
             changes.push(Change::write(
