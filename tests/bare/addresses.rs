@@ -83,6 +83,13 @@ pub(super) fn start_reading(nodes: &Nodes) -> ReadingClient<'_> {
 /// Afterwards. The address stays on n2 through its promotion, and moves once, when n1 has become a replica. Only that move may
 /// interrupt the reads.
 pub(super) fn check_reads_after_failover(client: ReadingClient<'_>) {
+    // MySQL keeps a commit that was in progress and never reached the replica, so it may need a rebuild.
+    client
+        .0
+        .until("n1", "baton status >/tmp/status || grep 'baton rebuild n1' /tmp/status");
+    client
+        .0
+        .type_there("if grep 'baton rebuild n1' /tmp/status; then baton rebuild n1 --yes; fi");
     client.wait_for("n1 replica");
     let reads = client.stop();
     assert_eq!(reads.servers, ["n2 replica", "n2 primary", "n1 replica"], "{reads:?}");

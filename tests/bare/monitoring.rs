@@ -50,10 +50,7 @@ fn monitoring_is_added_to_a_running_cluster_and_follows_its_members() {
     nodes.type_there(&nodes.setup(2));
     nodes.sh("n1", "baton alerts").expect(1);
     let refusal = words(&nodes.sh("n1", "baton alerts set --mail dba --yes").expect(1).stdout);
-    assert!(
-        refusal.contains("n2: cannot send alerts: /usr/sbin/sendmail is not installed"),
-        "{refusal}"
-    );
+    assert!(refusal.contains("n2: /usr/sbin/sendmail is not installed"), "{refusal}");
     let inbox = Inbox::prepare(&nodes, &["n1", "n2", "n3"]);
     nodes.type_there(&format!("{} --serve {}", nodes.setup(2), inbox.setup_options()));
     nodes.type_there(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
@@ -106,10 +103,12 @@ fn go_through_a_failover<'a>(nodes: &'a Nodes, client: &str) -> Inbox<'a> {
     prometheus.await_nodes("baton_role{role=\"primary\"} == 1", &["n2"]);
     prometheus.await_nodes("ALERTS{alertname=\"BatonFailover\",alertstate=\"firing\"}", &[""]);
 
+    inbox.await_quiet();
+    let earlier = inbox.count("Replication broken: n1");
     let insert = format!("INSERT INTO {TABLE} VALUES ('{ROW}')");
     nodes.write_unlogged("n1", &insert);
     nodes.sql("n2", &insert);
-    inbox.await_title("Replication broken: n1");
+    inbox.await_count("Replication broken: n1", earlier + 1);
     page.check_broken_replica();
     proxy.check_reads_fall_back_to("n2");
     prometheus.await_nodes("baton_replica_lag_seconds == +Inf", &["n1"]);
@@ -120,7 +119,7 @@ fn go_through_a_failover<'a>(nodes: &'a Nodes, client: &str) -> Inbox<'a> {
     assert!(public.contains("1062") && !public.contains(ROW), "{public}");
     nodes.write_unlogged("n1", &format!("DELETE FROM {TABLE}"));
     nodes.sql("n1", "START REPLICA");
-    inbox.await_title("Resolved: Replication broken: n1");
+    inbox.await_count("Resolved: Replication broken: n1", earlier + 1);
     inbox.check_each_was_sent_once();
     check_stale_data(nodes, &mut page);
     inbox

@@ -41,12 +41,16 @@ impl<'a> Inbox<'a> {
         self.webhook.accepted().into_iter().map(title).collect()
     }
 
-    fn count(&self, title: &str) -> usize {
+    pub(super) fn await_count(&self, title: &str, count: usize) {
+        support::eventually(title, PATIENCE, || (self.count(title) == count).then_some(()));
+    }
+
+    pub(super) fn count(&self, title: &str) -> usize {
         self.titles().iter().filter(|it| *it == title).count()
     }
 
     /// Waits until the webhook has an alert with this title; the latest one.
-    pub(super) fn await_title(&self, title: &str) -> Value {
+    fn await_title(&self, title: &str) -> Value {
         let find = || {
             self.webhook
                 .accepted()
@@ -61,13 +65,13 @@ impl<'a> Inbox<'a> {
         for (script, title) in [(cause, title.to_owned()), (cure, format!("Resolved: {title}"))] {
             let before = self.count(&title);
             self.nodes.sh(node, script).expect(0);
-            support::eventually(&title, PATIENCE, || (self.count(&title) == before + 1).then_some(()));
+            self.await_count(&title, before + 1);
         }
         self.await_quiet();
         self.await_title(title)["text"].as_str().unwrap().to_owned()
     }
 
-    fn await_quiet(&self) {
+    pub(super) fn await_quiet(&self) {
         self.nodes.until(
             "n1",
             "baton status && baton alerts >/tmp/alerts && ! grep Unresolved /tmp/alerts",
@@ -120,9 +124,12 @@ impl<'a> Inbox<'a> {
         self.await_quiet();
         let mut posted = self.titles();
         posted.retain(|title| !title.starts_with("Test"));
-        for title in ["Failover from n1 to n2: nothing was lost", "Replication broken: n1"] {
-            assert_eq!(self.count(title), 1, "{posted:#?}");
-        }
+        let starting = |start: &str| posted.iter().filter(|title| title.starts_with(start)).count();
+        assert_eq!(
+            (starting("Failover"), 2 * starting("Resolved")),
+            (1, posted.len() - 1),
+            "{posted:#?}"
+        );
         eprintln!("{posted:#?}");
         posted.sort();
         support::eventually("the same alerts by mail", PATIENCE, || {

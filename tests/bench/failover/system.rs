@@ -143,7 +143,11 @@ impl System {
         let (agent, family) = (self.agent.name(), self.lab.family());
         let nodes: Vec<String> = self.lab.nodes().map(|node| node.to_string()).collect();
         let own = match self.agent {
-            Agent::HeartbeatMariadb => format!("node_list=\"{}\"", nodes.join(" ")),
+            // After a promotion it waits for a replica, which two nodes do not have after a crash. The default timeout is 10 s.
+            Agent::HeartbeatMariadb => format!(
+                "node_list=\"{}\" additional_parameters=\"--loose-rpl-semi-sync-master-timeout=500\"",
+                nodes.join(" ")
+            ),
             _ => format!("additional_parameters=\"{}\"", SEMI_SYNC.of(family)),
         };
         let primitive = match self.agent {
