@@ -82,7 +82,7 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
 	$(call put,755,packaging/hooks/*,$(SHARE)/baton/hooks)
 	$(call put,644,README.md CHANGELOG.md LICENSE $(NOTICES) $(RUST_NOTICES),$(DOC))
-	$(call put,644,docs/*.md docs/*.svg $(wildcard docs/*.png),$(DOC)/docs)
+	$(call put,644,docs/*.md docs/*.svg docs/*.png,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)
 
 stage: ## run `make install` into stage/, for the lab

@@ -51,7 +51,7 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Command {
     /// Create a cluster, from empty servers or around an existing database
-    Setup(setup::SetupOptions),
+    Setup(Box<setup::SetupOptions>),
     /// Work for a command that cannot reach this node by SSH; reads the token from stdin
     Join {
         /// The node on which the command is waiting

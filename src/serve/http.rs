@@ -13,6 +13,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, StatusCode};
 use hyper_util::rt::TokioIo;
+use nix::sys::resource::{Resource, getrlimit};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::JoinHandle;
 
@@ -65,12 +66,18 @@ fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
     socket.listen(BACKLOG)
 }
 
+/// Half of the file descriptors stay free, so that the snapshot can always be read.
+fn most_connections() -> usize {
+    let descriptors = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(soft, _)| soft);
+    CONNECTIONS.min(usize::try_from(descriptors / 2).unwrap_or(usize::MAX))
+}
+
 async fn accept(listener: &TcpListener, respond: Arc<impl Respond>) -> Infallible {
-    let mut connections: VecDeque<JoinHandle<()>> = VecDeque::new();
+    let (mut connections, most) = (VecDeque::<JoinHandle<()>>::new(), most_connections());
     loop {
         let accepted = listener.accept().await;
         connections.retain(|connection| !connection.is_finished());
-        if (connections.len() >= CONNECTIONS || accepted.is_err())
+        if (connections.len() >= most || accepted.is_err())
             && let Some(oldest) = connections.pop_front()
         {
             oldest.abort();

@@ -9,8 +9,10 @@ let updated = new Date();
 /** @returns {Promise<void>} */
 async function refresh() {
   const banner = /** @type {HTMLElement} */ (document.getElementById("disconnected"));
+  const request = new AbortController();
+  setTimeout(() => request.abort(), TIMEOUT_MS);
   try {
-    const response = await fetch(location.href, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const response = await fetch(location.href, { signal: request.signal });
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
     const [shown, current] = [document.querySelector("main"), page.querySelector("main")];
     if (!shown || !current) throw new Error("not the status page");

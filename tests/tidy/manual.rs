@@ -31,7 +31,8 @@ fn resolves(from: &str, link: &str) -> bool {
     if !name.is_empty() {
         path.set_file_name(name);
     }
-    std::fs::read_to_string(path).is_ok_and(|text| anchor.is_empty() || anchors(&text).contains(&anchor.to_owned()))
+    let has_anchor = |bytes: &[u8]| anchors(&String::from_utf8_lossy(bytes)).contains(&anchor.to_owned());
+    std::fs::read(path).is_ok_and(|bytes| anchor.is_empty() || has_anchor(&bytes))
 }
 
 /// Every mention of a page under docs/, with its anchor if it has one.
