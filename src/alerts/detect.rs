@@ -195,6 +195,8 @@ fn beginning(snapshot: &Snapshot, topic: &Topic, problems: &[&Problem]) -> Alert
         ProblemKind::NoPrimary => Health::Critical,
         _ => Health::Degraded,
     };
+    // First, because a problem's text may end with a colon that introduces its command.
+    alert.details.push(verdict(snapshot));
     for problem in problems {
         let place = problem
             .node
@@ -208,7 +210,6 @@ fn beginning(snapshot: &Snapshot, topic: &Topic, problems: &[&Problem]) -> Alert
     if alert.next.is_empty() {
         alert.next.push("baton status".to_owned());
     }
-    alert.details.push(verdict(snapshot));
     alert
 }
 
