@@ -172,7 +172,7 @@ pub(super) fn check_other_problems(nodes: &Nodes, inbox: &Inbox<'_>) {
     let device = "crm_resource --resource fence --set-parameter docker_socket --parameter-value";
     let (cause, cure) = (
         format!("{device} /run/missing.sock"),
-        format!("{device} /run/docker.sock; crm_resource --cleanup"),
+        format!("{device} /run/docker.sock; crm_resource --cleanup --resource fence"),
     );
     let text = inbox.check_problem("n1", &cause, &cure, "Fence device failing");
     assert!(text.contains("missing.sock"), "{text}");
