@@ -68,6 +68,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::ResetCluster if corosync_conf()?.is_own() => Ok(()),
         Change::ResetCluster => Verb::Stop.apply(&systemd::CLUSTER[..2]).and_then(|()| archive_cib()),
         Change::LeaveCluster => leave_cluster(),
+        Change::StageCorosyncConf(text) => files::install(Path::new(corosync::FILE), text.as_bytes(), 0o644),
         Change::AwaitMembers(nodes) => pacemaker::await_members(nodes),
         Change::Validate(configuration) => pacemaker::validate(configuration),
         Change::Configure(configuration) => pacemaker::load(configuration),

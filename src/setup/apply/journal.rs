@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::files::{backup_of, needs_backup};
 use super::{host, pacemaker};
+use crate::cluster::corosync;
 use crate::error::{Error, Result};
 use crate::mysql::admin::{provision, tuning};
 use crate::output;
@@ -75,6 +76,7 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
         Change::CreateAdmin(parameters, _) if !provision::has_admin(parameters) => {
             vec![Change::DropAdmin(parameters.clone())]
         }
+        Change::StageCorosyncConf(_) => vec![restore(Path::new(corosync::FILE))?],
         Change::Tune => vec![restore(Path::new(tuning::FILE))?],
         Change::Units(verb, units) => {
             let changed = units.iter().rev().filter(|unit| verb.would_change(unit));

@@ -7,6 +7,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use super::resources;
+use crate::cluster::corosync;
 use crate::cluster::crm::{self, Object};
 use crate::mysql::admin::provision::{AdminLogin, CERTIFICATE, Parameters};
 use crate::mysql::admin::tuning;
@@ -71,6 +72,8 @@ pub(crate) enum Change {
     /// Stops and archives any cluster other than baton's, such as the single-node default of Debian's packages.
     ResetCluster,
     LeaveCluster,
+    /// Writes corosync.conf without a reload.
+    StageCorosyncConf(String),
     /// Waits until exactly these nodes are members.
     AwaitMembers(Vec<String>),
     Validate(Vec<Object>),
@@ -199,6 +202,7 @@ impl Change {
                  mv {CIB_DIRECTORY} {CIB_DIRECTORY}-$(date +%s)"
             ),
             Change::LeaveCluster => format!("systemctl disable --now {}", systemd::CLUSTER.join(" ")),
+            Change::StageCorosyncConf(text) => with_input(&format!("cat >{}", corosync::FILE), text),
             Change::AwaitMembers(nodes) => format!("# Wait until {} are online.", nodes.join(", ")),
             Change::Validate(_) => "# Load the resources into a copy of the CIB.".to_owned(),
             Change::Configure(configuration)

@@ -29,6 +29,15 @@ pub(crate) struct SharedFiles {
     pub(crate) login: Option<AdminLogin>,
 }
 
+impl SharedFiles {
+    /// A reload on one member reloads all, and Corosync stalls if only some of them then know a running node. So every member gets
+    /// the file before the first reload.
+    pub(super) fn staged_members(&self) -> Option<Change> {
+        let (conf, _) = self.corosync.as_ref()?;
+        Some(Change::StageCorosyncConf(conf.text()))
+    }
+}
+
 impl Layout<'_> {
     /// Gives a stopped server the primary's configuration, and the cluster's settings.
     pub(super) fn configure(&self, node: &str, files: &SharedFiles) -> Vec<Change> {

@@ -62,8 +62,11 @@ impl Layout<'_> {
         steps.extend(each(
             "Start Corosync and Pacemaker",
             membership,
-            new.iter().copied(),
-            |node| self.join(node, files),
+            self.nodes,
+            |node| match self.is_in_service(&node.node) {
+                true => Vec::from_iter(files.staged_members().filter(|_| !new.is_empty())),
+                false => self.join(node, files),
+            },
         ));
         steps.extend(each("Update the member list", membership, existing, |node| {
             self.join(node, files)

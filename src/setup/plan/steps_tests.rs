@@ -148,3 +148,26 @@ fn a_rerun_leaves_the_settings_and_the_data_of_working_nodes_alone() {
     let text = dry_run(&plan(&running("web1", &[1, 2]), &nodes));
     assert!(!text.contains("zz-baton.cnf") && !text.contains("rebuild"), "{text}");
 }
+
+#[test]
+fn every_member_has_the_new_member_list_before_any_reloads_it() {
+    let mut nodes = nodes(3);
+    nodes[..2].iter_mut().for_each(|node| node.in_cluster = true);
+    let mut spec = running("web1", &[1, 2]);
+    spec.nodes.push("web3".to_owned());
+    let plan = plan(&spec, &nodes);
+    let step_of = |wanted: &str, is_it: fn(&Change) -> bool| {
+        let has = |step: &Step| match &step.action {
+            Action::Changes(nodes) => nodes
+                .iter()
+                .any(|(node, changes)| node == wanted && changes.iter().any(is_it)),
+            _ => false,
+        };
+        plan.steps.iter().position(has).unwrap()
+    };
+    let is_staged = |change: &Change| matches!(change, Change::StageCorosyncConf(_));
+    let reloads = |change: &Change| matches!(change, Change::WriteFile(file) if file.path.ends_with("corosync.conf"));
+    for (one, other) in [("web1", "web2"), ("web2", "web1")] {
+        assert!(step_of(one, is_staged) < step_of(other, reloads));
+    }
+}
