@@ -143,7 +143,7 @@ const LET_REPLICA_COME: Step = Cluster("crm_resource --clear --resource db-clone
 
 /// The acts of the demonstration, in this order. They need no third node: every run plays them on two, and with MySQL on three.
 pub(crate) const DEMO: [&str; 4] = ["server-killed", "power-off", "switchover", "server-frozen"];
-/// Close variants of acts that every run plays, or of the shutdowns and reboots in tests/bare.
+/// Close variants of acts that every run plays, of tests in tests/replication, or of the shutdowns and reboots in tests/bare.
 const VARIANTS: &[&str] = &[
     "two-servers-killed-without-writes",
     "watcher-killed",
@@ -181,6 +181,33 @@ const VARIANTS: &[&str] = &[
     "pair-errant-analyze",
     "pair-replication-stopped",
     "pair-replica-powered-off",
+    "replica-frozen",
+    "applier-waits-for-a-lock",
+    "only-broken-applier-is-complete",
+    "configured-to-boot-open",
+    "replication-restarted-by-hand",
+    "long-transaction",
+    "replication-account-locked",
+    "mistyped-parameters",
+    "copies-by-hand",
+    "baton-switchover-target-dies",
+    "controller-killed",
+    "switchover-to-lagging-replica",
+    "switchover-past-unfinished-work",
+    "switchover-to-stuck-applier",
+    "disk-hangs",
+    "connections-full",
+    "pair-replica-written",
+    "pair-binlog-reset",
+    "pair-replica-far-behind",
+    "binary-logs-purged",
+    "crash-with-unsynced-logs",
+    "restarted-without-its-tail",
+    "status-admin-refused",
+    "status-promotion-fails",
+    "status-connection-fails",
+    "status-mistyped-setting",
+    "switchover-open-transaction",
 ];
 /// Acts about the commands of `baton` that need no third node either.
 const COMMANDS: [&str; 10] = [
@@ -197,18 +224,14 @@ const COMMANDS: [&str; 10] = [
 ];
 /// Acts about what each family of servers does in its own way: every run plays them with both, on three nodes. What needs no
 /// Pacemaker, tests/server and tests/replication find out with both.
-pub(crate) const WITH_BOTH_SERVERS: [&str; 12] = [
+pub(crate) const WITH_BOTH_SERVERS: [&str; 8] = [
     "server-killed",
     "server-frozen",
     "power-off",
     "switchover",
-    "switchover-to-lagging-replica",
     "demoted-while-commits-wait",
     "duplicate-key-repaired",
-    "replication-restarted-by-hand",
-    "restarted-without-its-tail",
     "last-replica-lost",
-    "binary-logs-purged",
     "rebuild-interrupted",
 ];
 /// Acts about what does not depend on the family of the server, or is MariaDB's alone: the tests play them with that.
