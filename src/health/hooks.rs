@@ -11,7 +11,7 @@ pub(super) fn veto(context: &ClusterContext, member: &Member) -> Option<Problem>
         return None;
     }
     let text = format!(
-        "promotion vetoed: {}. The node becomes a candidate again within seconds, and the hook then decides anew. To test \
+        "promotion vetoed: {}. The node becomes a candidate again within seconds, and the hook then runs again. To test \
          the hook, run on {node}:",
         reason(veto)
     );
