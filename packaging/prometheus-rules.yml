@@ -14,6 +14,7 @@ groups:
       - alert: BatonSeveralPrimaries
         expr: >-
           sum by (job, resource) (baton_role{role=~"primary|writable"}) > 1
+          unless on (job, resource) baton_cluster_dual_primary == 1
         for: 30s
         labels: {severity: critical}
         annotations:

@@ -10,10 +10,14 @@ struct Applet {
     run: fn(&[String]) -> ExitCode,
 }
 
-const APPLETS: [Applet; 4] = [
+const APPLETS: [Applet; 5] = [
     Applet {
         name: "mysql",
         run: mysql::main,
+    },
+    Applet {
+        name: "dual-primary",
+        run: mysql::dual_primary::main,
     },
     Applet {
         name: "floating-ip",

@@ -3,7 +3,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::cluster::configuration::{Configuration, Resource};
+pub(crate) use crate::cluster::configuration::PROMOTED;
+use crate::cluster::configuration::{Configuration, Resource, writable_attribute};
 use crate::cluster::status::{Failure, Instance, Node, Status};
 use crate::cluster::{Tools, votes::Votes};
 use crate::error::{Error, Result};
@@ -24,8 +25,6 @@ const CALL: Duration = Duration::from_secs(10);
 const LONGEST: Duration = Duration::from_secs(5);
 /// What Pacemaker writes in words.
 const INFINITY: i64 = 1_000_000;
-/// Pacemaker before 2.1.0 has the second word.
-pub(crate) const PROMOTED: [&str; 2] = ["Promoted", "Master"];
 /// Addresses that clients may use, as resources.
 const ADDRESSES: [&str; 3] = ["ocf:baton:floating-ip", "ocf:heartbeat:IPaddr2", "ocf:heartbeat:IPaddr"];
 
@@ -111,12 +110,26 @@ impl ClusterContext {
         Ok(())
     }
 
-    /// The node whose instance is promoted, or the only one.
+    /// The node whose instance is promoted, or the only one. Of two primaries, the one with the virtual IP, or else the first.
     pub(crate) fn primary(&self) -> Option<String> {
         let status = self.cluster.as_ref().ok()?;
+        if self.resource.is_dual_primary() {
+            let primaries = self.nodes().into_iter().filter(|node| self.is_primary(node));
+            return primaries.min_by_key(|node| !self.addresses_are_on(node));
+        }
         let has_roles = self.resource.is_promotable();
         let is_primary = |instance: &&Instance| instance.promoted || !has_roles;
         status.of(&self.resource.id).find(is_primary)?.nodes.first().cloned()
+    }
+
+    pub(crate) fn is_primary(&self, node: &str) -> bool {
+        if !self.resource.is_dual_primary() {
+            return self.primary().as_deref() == Some(node);
+        }
+        let writable = self
+            .configuration
+            .transient(node, &writable_attribute(&self.resource.id));
+        writable == Some("1") && self.runs_on(&self.resource.id, node)
     }
 
     /// Another database of which this node is primary.
@@ -243,24 +256,12 @@ impl ClusterContext {
     /// The nodes that may run the database: all but those that a constraint keeps it away from. A single server has one place.
     pub(crate) fn nodes(&self) -> Vec<String> {
         if !self.resource.is_promotable()
+            && !self.resource.is_dual_primary()
             && let Some(only) = self.primary()
         {
             return vec![only];
         }
-        let mut nodes = self.configuration.nodes();
-        let constraints = self.configuration.constraints().iter();
-        let bans = constraints.filter(|constraint| {
-            constraint.name == "rsc_location"
-                && self.resource.is_called(constraint.text("rsc"))
-                && constraint.text("score") == "-INFINITY"
-                && !PROMOTED.contains(&constraint.text("role"))
-                // What somebody types with crm_resource is meant to pass.
-                && !constraint.text("id").starts_with("cli-ban-")
-        });
-        let banned: Vec<&str> = bans.map(|ban| ban.text("node")).collect();
-        nodes.retain(|node| !banned.contains(&node.as_str()));
-        nodes.sort();
-        nodes
+        self.configuration.nodes_for(&self.resource.id)
     }
 
     /// Asks the servers of all nodes that may be up.
@@ -295,12 +296,14 @@ impl ClusterContext {
     /// The resources of the addresses that go where the primary is.
     pub(crate) fn addresses(&self) -> Vec<Resource> {
         let constraints = self.configuration.constraints().iter();
+        let attribute = writable_attribute(&self.resource.id);
         let follow = constraints.filter(|constraint| {
-            let role = constraint.text("with-rsc-role");
-            constraint.name == "rsc_colocation"
-                && constraint.text("with-rsc") == self.resource.top
-                && PROMOTED.contains(&role)
-                && !constraint.text("score").starts_with('-')
+            let (role, rules) = (constraint.text("with-rsc-role"), constraint.all("expression"));
+            rules.iter().any(|rule| rule.text("attribute") == attribute)
+                || constraint.name == "rsc_colocation"
+                    && constraint.text("with-rsc") == self.resource.top
+                    && PROMOTED.contains(&role)
+                    && !constraint.text("score").starts_with('-')
         });
         let following: Vec<&str> = follow.map(|constraint| constraint.text("rsc")).collect();
         let mut resources = self.configuration.resources();
@@ -332,7 +335,7 @@ pub(crate) fn database_names(limit: Duration) -> Vec<String> {
 
 fn databases(configuration: &Configuration) -> Vec<Resource> {
     let mut found = configuration.resources();
-    found.retain(|resource| resource.agent == agent());
+    found.retain(|resource| resource.agent == agent() || resource.is_dual_primary());
     found
 }
 
@@ -362,39 +365,5 @@ fn database(configuration: &Configuration, wanted: Option<&str>) -> Result<Resou
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_single_server_is_the_primary_of_the_only_node_that_counts() {
-        let cib = r#"<cib><configuration><nodes><node uname="n1"/><node uname="n2"/></nodes>
-            <resources><primitive id="db" class="ocf" provider="baton" type="mysql"/></resources></configuration></cib>"#;
-        let configuration = Configuration::parse(cib, "").unwrap();
-        let instance = Instance {
-            resource: "db".to_owned(),
-            nodes: vec!["n2".to_owned()],
-            ..Instance::default()
-        };
-        let context = ClusterContext {
-            tools: Tools::new("", Deadline::after(Duration::ZERO)),
-            own_name: "n1".to_owned(),
-            cluster: Ok(Status {
-                instances: vec![instance],
-                ..Status::default()
-            }),
-            pacemaker_runs: true,
-            votes: None,
-            resource: database(&configuration, None).unwrap(),
-            patience: Duration::ZERO,
-            configuration,
-        };
-        assert_eq!(context.primary().as_deref(), Some("n2"));
-        assert_eq!(context.nodes(), ["n2"]);
-    }
-
-    #[test]
-    fn a_cluster_without_a_database_is_pointed_to_setup() {
-        let error = database(&Configuration::parse("<cib/>", "").unwrap(), None).unwrap_err();
-        assert!(error.to_string().contains("run `baton setup`"), "{error}");
-    }
-}
+#[path = "context_tests.rs"]
+mod tests;

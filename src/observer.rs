@@ -122,7 +122,8 @@ impl Observer {
             snapshot = self.take_snapshot(PATIENT)?;
         }
         self.server_responded = snapshot.own_server_responds();
-        let json = serde_json::to_vec(&snapshot).map_err(|error| Error::os("encoding the snapshot", error))?;
+        let json =
+            serde_json::to_vec(&snapshot.without_rows()).map_err(|error| Error::os("encoding the snapshot", error))?;
         let _ = self.alerts.try_send(snapshot);
         files::create_parent(&self.file())?;
         files::replace_public(&self.file(), &json)

@@ -135,6 +135,7 @@ pub(super) fn problem_title(kind: ProblemKind, node: Option<&str>) -> String {
         ProblemKind::DiskSpace => "Disk nearly full",
         ProblemKind::Hook => "Hook failed",
         ProblemKind::Maintenance => "Still in standby or maintenance mode",
+        ProblemKind::Conflict => "Write conflict",
         ProblemKind::Other => "Cluster degraded",
     };
     node.map_or(what.to_owned(), |node| format!("{what}: {node}"))

@@ -9,7 +9,7 @@ use crate::health::Health;
 use crate::health::problems::{Problem, ProblemKind};
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
-use crate::health::summary::{Role, Summary};
+use crate::health::summary::{Role, Row, Summary};
 
 /// Standby and maintenance mode are intended, until they are forgotten.
 const MAINTENANCE_DELAY: Duration = Duration::from_secs(3600);
@@ -123,7 +123,8 @@ fn topics(status: &Summary) -> BTreeMap<Topic, Vec<&Problem>> {
 fn can_have_ended(topic: &Topic, snapshot: &Snapshot) -> bool {
     let status = &snapshot.status;
     let row = topic.node.as_deref().and_then(|node| status.row(node));
-    let works = row.is_none_or(|row| row.role == Role::Primary || row.is_working_replica());
+    let is_working_primary = |row: &Row| row.role == Role::Primary && (row.replicating || !status.dual_primary);
+    let works = row.is_none_or(|row| is_working_primary(row) || row.is_working_replica());
     match topic.kind {
         _ if !snapshot.is_complete => false,
         ProblemKind::FailoverUnsafe => status.failover_safe,
@@ -204,6 +205,9 @@ fn beginning(snapshot: &Snapshot, topic: &Topic, problems: &[&Problem]) -> Alert
             .map(|node| format!("{node}: "))
             .unwrap_or_default();
         alert.details.push(shortened(&format!("{place}{}", problem.problem)));
+        if !problem.rows.is_empty() {
+            alert.details.push(shortened(&problem.rows.join("\n")));
+        }
         let commands = problem.next.iter().flat_map(|next| next.lines());
         alert.next.extend(commands.map(str::to_owned));
     }

@@ -63,6 +63,7 @@ fn explain(overview: &Overview, summary: &Summary, row: &Row) -> Explanation {
     let mut next = Vec::new();
     for problem in summary.problems_of(node) {
         sentences.push(format!("Problem: {}", with_full_stop(&problem.problem)));
+        sentences.extend(problem.rows.iter().cloned());
         next.extend(
             problem
                 .next

@@ -20,7 +20,7 @@ use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::observer;
-use crate::operations::{loss, rebuild, repair, standby, switchover, tune};
+use crate::operations::{conflict, loss, rebuild, repair, standby, switchover, tune};
 use crate::output::{self, Consent};
 use crate::redact;
 use crate::remote::join;
@@ -158,10 +158,14 @@ enum Command {
     Tune,
     /// Replace a node's data with a copy from another node, which stays online
     Rebuild(rebuild::Options),
-    /// Fix a duplicate-key error, errant transactions that changed no rows, or unreadable state
+    /// Fix a duplicate-key error, errant transactions that changed no rows, unreadable state, or a write conflict
     Repair {
         /// The node to repair
-        node: String,
+        #[arg(required_unless_present = "keep")]
+        node: Option<String>,
+        /// With two primaries: resolve write conflicts by keeping the rows of this node
+        #[arg(long, value_name = "NODE", conflicts_with = "node")]
+        keep: Option<String>,
         #[command(flatten)]
         consent: Consent,
     },
@@ -191,6 +195,9 @@ enum Command {
     /// Run a task of `baton setup` on this node
     #[command(hide = true)]
     CarryOut,
+    /// Do this node's part of `baton repair --keep`
+    #[command(hide = true)]
+    ResolveConflicts,
 }
 
 /// Runs the command that these arguments name.
@@ -265,7 +272,11 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::ApplyConfig { files, consent } => setup::apply_config(&mut context()?, files, consent.yes),
         Command::RenewCertificates { consent } => setup::renew_certificates(&mut context()?, consent.yes),
         Command::Tune => tune::run(&context()?),
-        Command::Repair { node, consent } => repair::run(&context()?, node, consent.yes),
+        Command::Repair { node, keep, consent } => match (context()?, node) {
+            (context, Some(node)) if !context.resource.is_dual_primary() => repair::run(&context, node, consent.yes),
+            (context, _) => conflict::run(&context, keep.as_deref(), consent.yes),
+        },
+        Command::ResolveConflicts => conflict::serve(&context()?),
         Command::Rebuild(options) => rebuild::run(&mut context()?, options),
         Command::AcceptLoss { lost } => loss::accept(&mut context()?, lost.as_deref()),
         Command::ConfirmOff { node, consent } => loss::confirm_off(&mut context()?, node, consent.yes),

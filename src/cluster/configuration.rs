@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::xml::Element;
-use super::{PROPERTY_SET, Tools};
+use super::{Cluster, PROPERTY_SET, Tools};
 use crate::error::{Error, Result};
 use crate::ocf::env::{Context, Env, is_true};
 use crate::ocf::params::Param;
@@ -13,6 +13,20 @@ use crate::sys::files;
 
 /// The copy on this node's disk, for when Pacemaker does not run.
 const ON_DISK: &str = "/var/lib/pacemaker/cib/cib.xml";
+pub(crate) const DUAL_PRIMARY_AGENT: &str = "ocf:baton:dual-primary";
+/// Pacemaker before 2.1.0 has the second word.
+pub(crate) const PROMOTED: [&str; 2] = ["Promoted", "Master"];
+
+/// The node attribute that is 1 where a server of this dual-primary resource accepts writes.
+pub(crate) fn writable_attribute(resource: &str) -> String {
+    format!("{resource}-writable")
+}
+
+impl Cluster {
+    pub(crate) fn configuration(&self) -> Result<Configuration> {
+        Configuration::ask(&self.tools)
+    }
+}
 
 #[derive(Debug, Clone)]
 pub(crate) struct Configuration(Element);
@@ -41,6 +55,10 @@ impl Resource {
     pub(crate) fn is_promotable(&self) -> bool {
         let context = self.context("", Duration::ZERO, &[]);
         context.is_ok_and(|context| context.promotable)
+    }
+
+    pub(crate) fn is_dual_primary(&self) -> bool {
+        self.agent == DUAL_PRIMARY_AGENT
     }
 
     /// What an action of this resource on `node` would know, with `limit` as its time.
@@ -118,6 +136,24 @@ impl Configuration {
     pub(crate) fn nodes(&self) -> Vec<String> {
         let nodes = self.section("nodes").map_or(&[][..], |nodes| &nodes.children);
         nodes.iter().map(|node| node.text("uname").to_owned()).collect()
+    }
+
+    /// The nodes that may run a resource, sorted: all but those that a constraint keeps it away from.
+    pub(crate) fn nodes_for(&self, id: &str) -> Vec<String> {
+        let resource = self.resources().into_iter().find(|resource| resource.id == id);
+        let bans = self.constraints().iter().filter(|constraint| {
+            constraint.name == "rsc_location"
+                && resource.as_ref().is_some_and(|it| it.is_called(constraint.text("rsc")))
+                && constraint.text("score") == "-INFINITY"
+                && !PROMOTED.contains(&constraint.text("role"))
+                // What somebody types with crm_resource is meant to pass.
+                && !constraint.text("id").starts_with("cli-ban-")
+        });
+        let banned: Vec<&str> = bans.map(|ban| ban.text("node")).collect();
+        let mut nodes = self.nodes();
+        nodes.retain(|node| !banned.contains(&node.as_str()));
+        nodes.sort();
+        nodes
     }
 
     /// The name of the node that has this number in corosync.

@@ -168,7 +168,7 @@ pub(super) fn predict(
 }
 
 /// What decides the outcome before any candidate is considered.
-fn cluster_obstacle(
+pub(super) fn cluster_obstacle(
     context: &ClusterContext,
     overview: &Overview,
     service: Service,
@@ -242,7 +242,7 @@ pub(super) fn describe(
     }
 }
 
-fn restore_quorum(context: &ClusterContext) -> String {
+pub(super) fn restore_quorum(context: &ClusterContext) -> String {
     let mut away = context.configuration.nodes();
     away.retain(|node| !is_up(context, node));
     let help = format!("Start {}, or repair the network between the nodes.", away.join(" or "));

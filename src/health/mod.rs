@@ -4,6 +4,7 @@
 //! `snapshot.rs` is the verdict for alerts and HTTP.
 
 pub(crate) mod backlog;
+mod dual_primary;
 pub(crate) mod failover;
 mod hooks;
 pub(crate) mod notices;

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::server_problems;
 use super::service::Service;
+use super::{dual_primary, server_problems};
 use crate::cluster::status::{Node, Status};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Cure, Overview};
@@ -21,6 +21,9 @@ pub(crate) struct Problem {
     /// What the problem is about, for scripts and alerts. Later versions may add values.
     #[serde(default)]
     pub(crate) kind: ProblemKind,
+    /// For a conflict, the rows of both nodes as lines for people. Absent otherwise, and in the answers of `baton serve`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) rows: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -49,6 +52,8 @@ pub(crate) enum ProblemKind {
     Hook,
     /// Standby or maintenance mode.
     Maintenance,
+    /// Two primaries have changed the same row, and replication has stopped there.
+    Conflict,
     /// Anything else.
     #[default]
     #[serde(other)]
@@ -62,6 +67,7 @@ impl Problem {
             problem: problem.into(),
             next,
             kind: ProblemKind::Other,
+            rows: Vec::new(),
         }
     }
 
@@ -71,6 +77,7 @@ impl Problem {
             problem: problem.into(),
             next,
             kind: ProblemKind::Other,
+            rows: Vec::new(),
         }
     }
 
@@ -91,7 +98,10 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
             found.extend(unreadable_state(context));
             found.extend(missing_addresses(context, now.1));
             found.extend(super::readers::stopped(context, now.1));
-            found.extend(server_problems::all(context, status, overview, now));
+            found.extend(match context.resource.is_dual_primary() {
+                true => dual_primary::problems(context, status, overview),
+                false => server_problems::all(context, status, overview, now),
+            });
             found.extend(status.nodes.iter().filter_map(|node| idle(context, overview, node)));
             found.extend(other_resources(context, status));
         }

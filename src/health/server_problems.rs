@@ -69,7 +69,7 @@ fn describe<'a>(overview: &Overview, member: &Member, condition: &'a Condition) 
 }
 
 /// A server that Pacemaker has not started, or does not manage.
-fn not_managed(context: &ClusterContext, status: &Status, member: &Member) -> Option<Problem> {
+pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Member) -> Option<Problem> {
     let (id, node) = (&context.resource.id, &member.node);
     let cleanup = format!("crm_resource --cleanup --resource {id} --node {node}");
     let instance = status.of(id).find(|instance| instance.nodes.contains(node));
@@ -177,7 +177,7 @@ fn failing_connection(overview: &Overview, member: &Member) -> Option<Problem> {
     Some(Problem::on(node, text, Some(overview.login_command(source))).of_kind(ProblemKind::ReplicaBroken))
 }
 
-fn inaccessible(overview: &Overview, member: &Member) -> Option<Problem> {
+pub(super) fn inaccessible(overview: &Overview, member: &Member) -> Option<Problem> {
     let text = match &member.access {
         Access::Open => return None,
         Access::Denied(error) => format!(

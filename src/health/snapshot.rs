@@ -1,4 +1,4 @@
-//! The verdict and the history without secrets or row data: all that alerts and `baton serve` know about the cluster.
+//! The verdict and the history without secrets or the values in error messages: all that alerts and `baton serve` know about the cluster.
 
 use std::time::Duration;
 
@@ -52,6 +52,17 @@ impl Snapshot {
             history: promotions::recent(context),
             recorded_epoch: recorded.last().map_or(0, |promotion| promotion.epoch),
         }
+    }
+
+    /// The rows of a conflict are for alerts only.
+    pub(crate) fn without_rows(&self) -> Snapshot {
+        let mut public = self.clone();
+        public
+            .status
+            .problems
+            .iter_mut()
+            .for_each(|problem| problem.rows.clear());
+        public
     }
 
     pub(crate) fn own_server_responds(&self) -> bool {

@@ -6,7 +6,7 @@ use super::failover::{self, Candidate, Outcome, Prediction};
 use super::notices::notices;
 use super::problems::{Problem, ProblemKind, problems};
 use super::service::{self, Service};
-use super::{Health, backlog};
+use super::{Health, backlog, dual_primary};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Backlog, Member, Overview};
 
@@ -18,8 +18,11 @@ pub(crate) struct Summary {
     pub(crate) resource: String,
     /// Overall health, matching the exit code.
     pub(crate) state: Health,
-    /// The primary node; null if there is none.
+    /// The primary node; null if there is none. Of two primaries, the one with the virtual IP, or else the first.
     pub(crate) primary: Option<String>,
+    /// Whether both nodes are meant to be writable.
+    #[serde(default)]
+    pub(crate) dual_primary: bool,
     /// Whether clients can write.
     pub(crate) service: Service,
     /// What happens if the primary is lost now, or what is about to happen if there is none.
@@ -91,12 +94,48 @@ pub(crate) enum Role {
     Lost,
 }
 
-pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summary {
+/// The part of the verdict that depends on the agent.
+pub(super) struct Assessment {
+    pub(super) service: Service,
+    pub(super) primary: Option<String>,
+    pub(super) failover: Prediction,
+    pub(super) summary: [String; 2],
+    pub(super) nodes: Vec<Row>,
+    pub(super) candidates: Vec<Candidate>,
+}
+
+fn assess(context: &ClusterContext, overview: &Overview) -> Assessment {
     let (service, primary) = service::assess(context, overview);
     let now = (service, primary.as_deref());
     let candidates = failover::candidates(context, overview, primary.as_deref().as_slice());
     let failover = failover::predict(context, overview, now, &candidates);
-    let problems = problems(context, overview, now);
+    let row = |node: &String| row(context, overview, node, primary.as_deref());
+    Assessment {
+        summary: [
+            service::headline(context, overview, service, primary.as_deref().unwrap_or_default()),
+            failover::describe(context, overview, now, &failover),
+        ],
+        nodes: context.nodes().iter().map(row).collect(),
+        service,
+        primary,
+        failover,
+        candidates,
+    }
+}
+
+pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summary {
+    let Assessment {
+        service,
+        primary,
+        failover,
+        summary,
+        nodes,
+        candidates,
+    } = match context.resource.is_dual_primary() {
+        true => dual_primary::assess(context, overview),
+        false => assess(context, overview),
+    };
+    let problems = problems(context, overview, (service, primary.as_deref()));
     let failover_safe = primary.is_some() && service != Service::PrimaryLost && failover.outcome == Outcome::Lossless;
     let state = match service {
         Service::Available if failover_safe && problems.is_empty() => Health::Fine,
@@ -105,18 +144,16 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
     };
     let mut failover_seconds = None;
     if service.is_writable()
+        && !context.resource.is_dual_primary()
         && let Some(successor) = failover.successors.first().and_then(|node| overview.member(node))
     {
         failover_seconds = backlog::failover_seconds(successor.backlog.as_ref());
     }
-    let row = |node: &String| row(context, overview, node, primary.as_deref());
     Summary {
         resource: context.resource.id.clone(),
-        summary: [
-            service::headline(context, overview, service, primary.as_deref().unwrap_or_default()),
-            failover::describe(context, overview, now, &failover),
-        ],
-        nodes: context.nodes().iter().map(row).collect(),
+        dual_primary: context.resource.is_dual_primary(),
+        summary,
+        nodes,
         state,
         service,
         failover,
@@ -183,7 +220,7 @@ impl Summary {
     }
 }
 
-fn row(context: &ClusterContext, overview: &Overview, node: &str, primary: Option<&str>) -> Row {
+pub(super) fn row(context: &ClusterContext, overview: &Overview, node: &str, primary: Option<&str>) -> Row {
     let member = overview.member(node);
     let is_primary = primary == Some(node);
     let primary = primary.and_then(|primary| overview.member(primary));

@@ -14,7 +14,7 @@ pub(crate) fn print(summary: &Summary) {
     for line in &summary.summary {
         output::say_painted(colour, line);
     }
-    if summary.service.is_writable() && !summary.failover.successors.is_empty() {
+    if summary.service.is_writable() && !summary.dual_primary && !summary.failover.successors.is_empty() {
         output::say_wrapped("", &backlog::estimate(summary.failover_seconds));
     }
     output::say("");
@@ -37,6 +37,9 @@ impl Problem {
     pub(crate) fn print(&self) {
         let place = self.node.as_deref().map(|node| format!("{node}: ")).unwrap_or_default();
         output::say_wrapped(&place, &self.problem);
+        for line in &self.rows {
+            output::say(&format!("  {}", output::printable(line)));
+        }
         for command in self.next.iter().flat_map(|next| next.lines()) {
             output::say(&format!("    {command}"));
         }
@@ -45,7 +48,7 @@ impl Problem {
 
 fn cells(row: &Row) -> Vec<String> {
     let acknowledges = match (row.role, row.acknowledges) {
-        (Role::Replica | Role::Quarantined, true) => "yes",
+        (Role::Primary | Role::Replica | Role::Quarantined, true) => "yes",
         (Role::Replica | Role::Quarantined, false) => "no",
         _ => "-",
     };

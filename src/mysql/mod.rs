@@ -10,6 +10,7 @@ mod config;
 mod connection;
 mod decide;
 mod dialect;
+pub(crate) mod dual_primary;
 mod gtid;
 pub(crate) mod history;
 mod node;

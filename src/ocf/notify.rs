@@ -95,6 +95,11 @@ impl Notify {
             .collect()
     }
 
+    /// Like [`Notify::stopped`], but with the nodes whose server is started again.
+    pub(crate) fn stops(&self) -> &[String] {
+        &self.stop
+    }
+
     /// The nodes that this transition demotes.
     pub(crate) fn demoted(&self) -> &[String] {
         &self.demote

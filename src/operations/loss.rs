@@ -8,7 +8,9 @@ use crate::health::Health;
 use crate::health::problems::{accept_loss_option, revocation};
 use crate::health::summary::summarize;
 use crate::mysql::admin::overview::Overview;
+use crate::mysql::dual_primary::record;
 use crate::output::{self, ask, confirm};
+use crate::remote;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
@@ -23,6 +25,9 @@ const STEP: Duration = Duration::from_millis(200);
 pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result<Health> {
     if !await_fencing(context)? {
         return Ok(Health::Degraded);
+    }
+    if context.resource.is_dual_primary() {
+        return accept_for_pair(context, lost);
     }
     let overview = context.overview()?;
     let primary = summarize(context, &overview).primary;
@@ -52,19 +57,54 @@ pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result
         return Ok(Health::Degraded);
     };
     describe_loss(&overview, &nodes, &former);
-    let answer = match lost {
-        Some(lost) => lost.to_owned(),
-        None => ask(
-            &format!("To accept the loss, type the name of the lost node ({former}): "),
-            "--lost NODE",
-        )?,
-    };
-    if answer != former {
-        output::say(&format!("The name does not match {former}. Nothing was changed."));
+    if !names_lost_node(lost, &former)? {
         return Ok(Health::Degraded);
     }
     let number = overview.epoch.as_ref().map_or(0, |epoch| epoch.number);
     allow_promotion(context, number, &former)
+}
+
+fn names_lost_node(given: Option<&str>, lost: &str) -> Result<bool> {
+    let answer = match given {
+        Some(given) => given.to_owned(),
+        None => ask(
+            &format!("To accept the loss, type the name of the lost node ({lost}): "),
+            "--lost NODE",
+        )?,
+    };
+    if answer != lost {
+        output::say(&format!("The name does not match {lost}. Nothing was changed."));
+    }
+    Ok(answer == lost)
+}
+
+/// Lets one node of a dual-primary pair become writable without its peer.
+fn accept_for_pair(context: &mut ClusterContext, given: Option<&str>) -> Result<Health> {
+    let id = context.resource.id.clone();
+    let (running, down): (Vec<_>, Vec<_>) = context.nodes().into_iter().partition(|node| context.runs_on(&id, node));
+    let ([node], [lost], None) = (&running[..], &down[..], context.primary()) else {
+        output::say("No read-only node is waiting for a stopped peer: see baton status. Nothing was changed.");
+        return Ok(Health::Degraded);
+    };
+    if *node != context.own_name {
+        let mut arguments = vec!["accept-loss", "--resource", &id];
+        arguments.extend(given.iter().flat_map(|given| ["--lost", given]));
+        return remote::interactive(node, &arguments);
+    }
+    let text = format!(
+        "{node} will apply what it has received, and become writable. It may lack whatever {lost} committed while {node} was \
+         down, and the last commits before an outage of both. If {lost} comes back, these are applied late and may conflict."
+    );
+    output::say_wrapped("", &text);
+    if !names_lost_node(given, lost)? {
+        return Ok(Health::Degraded);
+    }
+    record::accept_loss(&context.resource, node)?;
+    Deadline::after(PROMOTION).poll(&format!("{node} to become writable (see baton status)"), STEP, || {
+        Ok((context.refresh().is_ok() && context.is_primary(node)).then_some(()))
+    })?;
+    output::say(&format!("{node} accepts writes."));
+    Ok(Health::Fine)
 }
 
 /// Waits for the fencing of an unclean node, if there is one. Returns whether a promotion is possible now.

@@ -1,6 +1,6 @@
 //! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::Answer;
 use super::standby::{pause_now, resume};
@@ -8,9 +8,11 @@ use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
 use crate::mysql::admin::overview::{Cure, Member, Overview, Position};
+use crate::mysql::dual_primary::resolve;
 use crate::mysql::reseed::{self, OldData};
 use crate::output::{self, Bar, confirm};
 use crate::remote;
+use crate::sys::deadline::Deadline;
 
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Options {
@@ -112,6 +114,10 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         Answer::No(reason) => return refuse(&format!("The cluster state has changed in the meantime: {reason}")),
     };
     pause_now(context, node)?;
+    if context.resource.is_dual_primary() {
+        await_backlog(context, &plan.from)?;
+        resolve::abandon(&context.resource.id)?;
+    }
     if let Err(error) = fetch(context, node, &plan.from, options.old_data()) {
         let next = match reseed::is_whole(&context.resource, node) {
             true => format!("{node} is in standby, and its previous data is unchanged: baton unstandby {node}"),
@@ -125,6 +131,18 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     let health = resume(context, node)?;
     list_kept(context, node)?;
     Ok(health)
+}
+
+/// The copy must contain all that the donor will ever apply from this node: a server skips transactions with its own `server_id`.
+fn await_backlog(context: &ClusterContext, donor: &str) -> Result<()> {
+    let waiting_for = format!("{donor} to apply its backlog");
+    Deadline::after(resolve::CATCH_UP).poll(&waiting_for, Duration::from_millis(500), || {
+        let overview = context.overview()?;
+        Ok(overview
+            .member(donor)
+            .is_none_or(|member| !member.is_applying())
+            .then_some(()))
+    })
 }
 
 fn list_kept(context: &ClusterContext, node: &str) -> Result<()> {
@@ -144,7 +162,10 @@ fn list_kept(context: &ClusterContext, node: &str) -> Result<()> {
 fn plan(context: &ClusterContext, options: &Options, wanted_source: Option<&str>) -> Result<Answer<Plan>> {
     let node = options.node.as_str();
     let no = |reason: &str| Ok(Answer::No(reason.to_owned()));
-    if context.primary().as_deref() == Some(node) {
+    if context.is_only_primary_of_two(node) {
+        return no(&format!("{node} is the only writable node: rebuild the other one."));
+    }
+    if context.is_primary(node) && !context.resource.is_dual_primary() {
         return no(&format!("{node} is primary: run `baton switchover` first."));
     }
     let overview = context.overview()?;
@@ -170,8 +191,10 @@ fn plan(context: &ClusterContext, options: &Options, wanted_source: Option<&str>
     }
     // Asked after this node: what that has received since is no difference.
     let later = context.overview()?;
-    let primary = context.primary();
-    let primary = primary.and_then(|primary| later.member(&primary));
+    let primary = later
+        .members
+        .iter()
+        .find(|it| it.node != node && context.is_primary(&it.node));
     let both = overview.member(node).zip(primary);
     let both = both.filter(|(member, primary)| member.silence().is_none() && primary.silence().is_none());
     // What an interrupted rebuild has put aside, that server does not know.
@@ -245,11 +268,10 @@ fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldData) -> Resu
 
 /// A replica that works, or else the primary.
 fn source(context: &ClusterContext, overview: &Overview, node: &str, wanted: Option<&str>) -> Result<Answer<String>> {
-    let primary = context.primary();
-    let is_primary = |name: &str| primary.as_deref() == Some(name);
+    let is_primary = |name: &str| context.is_primary(name);
     let mut able: Vec<&str> = Vec::new();
     for member in &overview.members {
-        let works = member.is_faithful() || is_primary(&member.node);
+        let works = is_primary(&member.node) || member.is_faithful() && !context.resource.is_dual_primary();
         if works
             && member.node != node
             && member.silence().is_none()

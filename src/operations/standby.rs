@@ -11,6 +11,7 @@ use crate::health::Health;
 use crate::health::problems::Problem;
 use crate::health::summary::summarize;
 use crate::mysql::admin::options;
+use crate::mysql::admin::overview::{Condition, ConditionKind};
 use crate::output::{self, confirm};
 use crate::sys::deadline::Deadline;
 
@@ -28,7 +29,7 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
         return Ok(Health::Fine);
     }
     context.settle()?;
-    let is_primary = context.primary().as_deref() == Some(node);
+    let is_primary = context.is_primary(node) && !context.resource.is_dual_primary();
     output::say(&format!(
         "The server on {node} will be stopped until you run `baton unstandby {node}`."
     ));
@@ -60,7 +61,13 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
 pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
     // It may have taken somebody long to answer.
     context.settle()?;
-    if context.primary().as_deref() == Some(node) {
+    if context.is_only_primary_of_two(node) {
+        output::say(&format!(
+            "{node} is the only writable node: see baton status. Nothing was changed."
+        ));
+        return Ok(Health::Degraded);
+    }
+    if context.is_primary(node) && !context.resource.is_dual_primary() {
         match plan(context, None)? {
             Answer::No(reason) => {
                 output::say_wrapped("", &reason);
@@ -106,7 +113,13 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         ));
         return Ok(Health::Degraded);
     }
-    output::say(&format!("Starting the server on {node}, as a replica of the primary."));
+    let is_dual = context.resource.is_dual_primary();
+    let how = if is_dual {
+        "read-only until it has caught up"
+    } else {
+        "as a replica of the primary"
+    };
+    output::say(&format!("Starting the server on {node}, {how}."));
     let failure = Deadline::after(START).poll(&format!("startup of the server on {node}"), STEP, || {
         context.refresh()?;
         let overview = context.overview()?;
@@ -126,8 +139,9 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         let overview = context.overview()?;
         // What its first monitors find may pass.
         let condition = overview.member(node).and_then(|member| member.condition.clone());
-        let condition = condition.filter(|_| answered.elapsed() > SETTLE);
-        let works = context.primary().as_deref() == Some(node) || overview.takes_part(node);
+        let is_catching_up = |condition: &Condition| is_dual && condition.kind == ConditionKind::Lagging;
+        let condition = condition.filter(|it| answered.elapsed() > SETTLE && !is_catching_up(it));
+        let works = context.is_primary(node) || !is_dual && overview.takes_part(node);
         Ok(works.then_some(None).or(condition.map(Some)))
     })?;
     match works {
@@ -169,7 +183,7 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
         "The servers on {} will be restarted, one at a time.",
         nodes.join(", ")
     ));
-    if primary.is_some_and(|primary| nodes.contains(&primary)) {
+    if primary.is_some_and(|primary| nodes.contains(&primary)) && !context.resource.is_dual_primary() {
         output::say("A switchover precedes the last restart: writes pause for about a second.");
     }
     context.name_others(&nodes);
@@ -210,7 +224,8 @@ fn options_are_valid(context: &ClusterContext, nodes: &[String]) -> bool {
     let mut are_valid = true;
     for node in nodes {
         // A single server's agent takes no requests, and nothing is lost by trying to start one that is down.
-        if !context.resource.is_promotable() || !context.runs_on(&context.resource.id, node) {
+        let is_clone = context.resource.is_promotable() || context.resource.is_dual_primary();
+        if !is_clone || !context.runs_on(&context.resource.id, node) {
             continue;
         }
         match options::ask(&context.resource, &context.own_name, node, || context.probe(node)) {
@@ -235,6 +250,9 @@ fn options_are_valid(context: &ClusterContext, nodes: &[String]) -> bool {
 pub(crate) fn handover(limit: Duration) -> Result<Health> {
     for database in context::database_names(limit) {
         let mut context = ClusterContext::find(Some(&database), limit)?;
+        if context.resource.is_dual_primary() {
+            continue;
+        }
         // A shutdown waits only if the roles are unclear.
         if context.primary().is_none() {
             context.settle()?;
@@ -260,6 +278,15 @@ impl ClusterContext {
         }
         self.await_idle(SETTLE);
         self.refresh()
+    }
+
+    /// Whether this is the only writable node of a dual-primary pair.
+    pub(crate) fn is_only_primary_of_two(&self, node: &str) -> bool {
+        self.resource.is_dual_primary()
+            && self
+                .nodes()
+                .iter()
+                .all(|other| self.is_primary(other) == (other == node))
     }
 
     /// Says what else stops with these nodes.

@@ -39,6 +39,10 @@ pub(crate) struct Plan {
 }
 
 pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: bool, yes: bool) -> Result<Health> {
+    if context.resource.is_dual_primary() {
+        output::say("Both nodes are primaries. To move clients away from one: baton standby NODE");
+        return Ok(Health::Degraded);
+    }
     context.settle()?;
     let plan = match plan(context, wanted)? {
         Answer::Yes(plan) => plan,

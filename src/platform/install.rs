@@ -13,8 +13,9 @@ use crate::sys::files;
 pub(crate) const RUNNING: &str = "/proc/self/exe";
 pub(crate) const INSTALLED: &str = "/usr/sbin/baton";
 pub(crate) const FLOATING_IP: &str = "/usr/lib/ocf/resource.d/baton/floating-ip";
-pub(crate) const LINKS: [&str; 3] = [
+pub(crate) const LINKS: [&str; 4] = [
     "/usr/lib/ocf/resource.d/baton/mysql",
+    "/usr/lib/ocf/resource.d/baton/dual-primary",
     FLOATING_IP,
     "/usr/sbin/fence_baton",
 ];

@@ -26,7 +26,7 @@ const WORDS: [&str; 14] = [
 /// A setting with such a name says where something is, not what.
 const PLACES: [&str; 4] = ["_file", "-file", "_path", "_dir"];
 /// After these, a statement or an address carries a secret in a form of its own.
-const REST_IS_SECRET: [&str; 2] = ["identified ", "<recipient "];
+const REST_IS_SECRET: [&str; 3] = ["identified ", "<recipient ", "-conflict-rows"];
 /// Switches, and corosync's token, a time.
 const HARMLESS: [&str; 10] = ["", "yes", "no", "on", "off", "true", "false", "0", "1", "***"];
 /// A shorter one would take words out of every line.

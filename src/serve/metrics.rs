@@ -12,7 +12,7 @@ use crate::mysql::history;
 use crate::sys::clock;
 
 /// The kinds that `baton status` reports. Each has a sample, also if it is zero.
-const KINDS: [ProblemKind; 10] = [
+const KINDS: [ProblemKind; 11] = [
     ProblemKind::NodeOffline,
     ProblemKind::ServerDown,
     ProblemKind::ReplicaBroken,
@@ -22,6 +22,7 @@ const KINDS: [ProblemKind; 10] = [
     ProblemKind::DiskSpace,
     ProblemKind::Hook,
     ProblemKind::Maintenance,
+    ProblemKind::Conflict,
     ProblemKind::Other,
 ];
 
@@ -69,6 +70,11 @@ impl Metrics {
             "cluster_state",
             "The exit code of baton status: 0 healthy, 1 degraded, 2 critical.",
             status.state as u8,
+        );
+        self.single(
+            "cluster_dual_primary",
+            "Whether both nodes are meant to be writable.",
+            u8::from(status.dual_primary),
         );
         self.single(
             "cluster_available",

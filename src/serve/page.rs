@@ -116,14 +116,18 @@ fn problem(problem: &Problem) -> String {
 }
 
 fn topology(status: &Summary) -> String {
-    let (primaries, others): (Vec<&Row>, Vec<&Row>) = status.nodes.iter().partition(|row| row.role == Role::Primary);
+    let is_first = |row: &&Row| row.role == Role::Primary && status.primary.as_ref() == Some(&row.node);
+    let (primaries, others): (Vec<&Row>, Vec<&Row>) = status.nodes.iter().partition(is_first);
     let primary = match primaries.first() {
         Some(row) => node(status, row),
         None => "<div class=\"card node bad\"><h3>No primary</h3></div>".to_owned(),
     };
     let mut replicas = String::new();
     for row in others {
-        let (class, link) = match (row.is_working_replica(), row.acknowledges) {
+        let (class, link) = match (
+            row.is_working_replica() || row.role == Role::Primary && row.replicating,
+            row.acknowledges,
+        ) {
             (true, true) => ("semi-sync", "semi-sync"),
             (true, false) => ("async", "asynchronous"),
             (false, _) => ("broken", "not replicating"),

@@ -7,7 +7,7 @@ use super::Seen;
 use super::finding::Finding;
 use crate::cluster::xml::Element;
 use crate::context::ClusterContext;
-use crate::mysql::AGENT;
+use crate::mysql::{AGENT, dual_primary};
 use crate::ocf::params::parse_time;
 
 /// Pacemaker's timeout where nothing sets one.
@@ -31,7 +31,7 @@ fn clone(context: &ClusterContext) -> Vec<Finding> {
     let Ok(clone) = context.resource.context(&context.own_name, DEFAULT_TIMEOUT, &[]) else {
         return Vec::new();
     };
-    if !clone.promotable {
+    if !clone.promotable && !context.resource.is_dual_primary() {
         let text = format!(
             "{id} is not a promotable clone, so it cannot fail over to another node: see \
                  crm-examples/three-nodes.crm"
@@ -105,7 +105,12 @@ fn monitors(context: &ClusterContext) -> Option<Finding> {
 
 /// Every operation that the agent's metadata advises a timeout for.
 fn operations(context: &ClusterContext) -> Vec<Finding> {
-    let Ok(metadata) = Element::parse(AGENT.metadata) else {
+    let agent = if context.resource.is_dual_primary() {
+        &dual_primary::AGENT
+    } else {
+        &AGENT
+    };
+    let Ok(metadata) = Element::parse(agent.metadata) else {
         return Vec::new();
     };
     let advised = metadata.all("action").into_iter();

@@ -25,8 +25,15 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         Finding::critical(text).on(other)
     }));
     found.extend(differing(&versions.collect::<Vec<_>>()));
-    found.extend(several_domains(overview));
-    let examined = overview.examine();
+    let mut examined = overview.examine();
+    if seen.context.resource.is_dual_primary() {
+        // The agent checks that it differs.
+        for one in &mut examined {
+            one.variables.remove("auto_increment_offset");
+        }
+    } else {
+        found.extend(several_domains(overview));
+    }
     found.extend(
         examined
             .iter()

@@ -58,13 +58,16 @@ impl Overview {
                 remote(&config, node, patience)
             }
         };
-        let (mut members, reports) = both(|| at_once(nodes, ask), || reports(&context, &config));
+        let (mut members, reports) = both(|| at_once(nodes, ask), || reports(resource, &context, &config));
         let (mut reports, unheard) = match reports {
             Ok(reports) => (reports, None),
             Err(error) => (Reports::default(), Some(error)),
         };
         for member in &mut members {
             add_reports(member, &mut reports, epoch.as_ref());
+        }
+        if resource.is_dual_primary() {
+            find_mutual_acknowledgements(&mut members);
         }
         let overview = Overview {
             instances: context.instances,
@@ -97,8 +100,11 @@ impl Overview {
     }
 }
 
-fn reports(context: &Context, config: &Config) -> Result<Reports> {
-    let host = || Host::open(context, config, None);
+fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Reports> {
+    let host = || match resource.is_dual_primary() {
+        true => Host::in_cluster(context, config),
+        false => Host::open(context, config, None),
+    };
     let ((statuses, backlogs), (conditions, (failures, notices))) = both(
         || both(|| host()?.acker_statuses(), || host()?.backlogs()),
         || {
@@ -135,6 +141,16 @@ fn add_reports(member: &mut Member, reports: &mut Reports, epoch: Option<&Epoch>
     }
     let is_used = status.request == Request::Number(status.acker.number);
     member.acknowledges = epoch.required > 0 && is_used && epoch.ackers.get(node) == Some(&status.acker.number);
+}
+
+/// Two primaries have no epoch that lists their semi-sync replicas.
+fn find_mutual_acknowledgements(members: &mut [Member]) {
+    let waits = |member: &&Member| member.server.as_ref().is_ok_and(|it| it.semi_sync.waits_for() > 0);
+    let waiting: Vec<String> = members.iter().filter(waits).map(|member| member.node.clone()).collect();
+    for member in members {
+        let is_connected = member.server.as_ref().is_ok_and(|it| it.semi_sync.replica_acknowledges);
+        member.acknowledges = is_connected && member.source.as_ref().is_some_and(|source| waiting.contains(source));
+    }
 }
 
 fn remote(config: &Config, node: &str, patience: Duration) -> Member {

@@ -56,7 +56,10 @@ impl Host {
     pub(crate) fn look(resource: &Resource, own_name: &str, nodes: &[String]) -> Result<Host> {
         let (context, config) = config::of(resource, own_name, ASK)?;
         let checks = [
-            launch::check_host(&context, &config),
+            match resource.is_dual_primary() {
+                true => launch::check_program(&config),
+                false => launch::check_host(&context, &config),
+            },
             config.admin.login().map(drop),
             config.replication.credentials.login().map(drop),
         ];

@@ -266,6 +266,15 @@ impl Member {
             .is_some_and(|link| link.receiver == Thread::Running && link.applier == Thread::Running)
     }
 
+    /// Whether its applier is working on a backlog.
+    pub(crate) fn is_applying(&self) -> bool {
+        let has_backlog = self
+            .server
+            .as_ref()
+            .is_ok_and(|server| !server.gtids.pending().is_empty());
+        has_backlog && self.link().is_some_and(|link| link.applier == Thread::Running)
+    }
+
     /// Whether this replica has all that its primary has, and nothing else, as soon as it has executed it.
     pub(crate) fn is_faithful(&self) -> bool {
         let is_whole = self.link().is_some_and(|link| link.filter.is_none());

@@ -38,23 +38,25 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("replication_ssl_key", Kind::Path, ""),
     Param::new("replication_ssl_verify", Kind::Boolean, "true"),
     Param::new("node_addresses", Kind::Assignments, ""),
+    Param::new("event_scheduler", Kind::Boolean, "false"),
+    Param::new("max_lag", Kind::Time, "60s").alias("max_slave_lag"),
+    Param::new("alone_after", Kind::Time, "20s"),
+    Param::new("hang_timeout", Kind::Time, "3s"),
+    Param::new("write_timeout", Kind::Time, "5s"),
     Param::new("replication", Kind::Choice(&["semi-sync", "async"]), "semi-sync"),
     Param::new("loss", Kind::Choice(&["never", "bounded"]), "never"),
     Param::new("on_divergence", Kind::Choice(&["quarantine", "rebuild"]), "quarantine"),
-    Param::new("event_scheduler", Kind::Boolean, "false"),
-    Param::new("max_lag", Kind::Time, "60s").alias("max_slave_lag"),
     Param::new("trusted_accounts", Kind::Text, ""),
     Param::new("reader_attribute", Kind::Text, ""),
-    Param::new("alone_after", Kind::Time, "20s"),
     Param::new("apply_stall_timeout", Kind::Time, ""),
-    Param::new("hang_timeout", Kind::Time, "3s"),
-    Param::new("write_timeout", Kind::Time, "5s"),
     Param::new("pre_promote_hook", Kind::Path, ""),
     Param::new("post_promote_hook", Kind::Path, ""),
     Param::new("pre_demote_hook", Kind::Path, ""),
     Param::new("post_demote_hook", Kind::Path, ""),
     Param::new("hook_timeout", Kind::Time, "10s"),
 ];
+/// Those that `ocf:baton:dual-primary` has too: all up to `write_timeout`.
+pub(super) const PARAMS_WITHOUT_ROLES: &[Param] = PARAMS.split_at(26).0;
 
 /// The parameters that decisions need.
 #[derive(Debug, Clone, Copy)]
@@ -175,7 +177,7 @@ impl Config {
                 .collect(),
             policy: Policy {
                 promotable: context.promotable,
-                semi_sync: text("replication") == "semi-sync",
+                semi_sync: text("replication") != "async",
                 loss: if text("loss") == "bounded" {
                     Loss::Bounded
                 } else {

@@ -16,6 +16,7 @@ mod source;
 mod status;
 pub(crate) mod table;
 pub(crate) mod tuning;
+pub(crate) mod two_way;
 pub(crate) mod variables;
 
 use serde::{Deserialize, Serialize};

@@ -82,6 +82,14 @@ impl Product {
         }
     }
 
+    /// Makes the applier stop at every conflict. Master-master setups often have it skip them.
+    pub(crate) fn settings_against_skipping(self) -> Vec<Setting> {
+        match self.family {
+            Family::MariaDb => vec![("slave_exec_mode", "STRICT"), ("slave_skip_errors", "OFF")],
+            Family::MySql => vec![("replica_exec_mode", "STRICT"), ("replica_skip_errors", "OFF")],
+        }
+    }
+
     /// The option for how long a replica waits for its source before it reconnects.
     pub(crate) fn net_timeout_option(self) -> &'static str {
         match self.family {

@@ -3,6 +3,8 @@
 //!
 //! Invariant: no I/O but these statements.
 
+pub(crate) mod rows;
+
 use crate::error::{Error, Result};
 use crate::mysql::connection::{Connection, Row, quote};
 

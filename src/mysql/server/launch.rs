@@ -101,6 +101,11 @@ pub(crate) fn check_host(context: &Context, config: &Config) -> Result<()> {
             "must be 1, because only one primary is allowed",
         ));
     }
+    check_program(config)
+}
+
+/// Refuses a host without the server's binary, user or data directory.
+pub(crate) fn check_program(config: &Config) -> Result<()> {
     daemon::binary(config)?;
     let account = daemon::account(config)?;
     daemon::check_datadir(config, &account)

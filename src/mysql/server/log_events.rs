@@ -6,6 +6,7 @@ mod sample;
 
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};
+use std::ops::Range;
 use std::path::Path;
 
 use crate::error::{Error, Result};
@@ -61,6 +62,21 @@ pub(crate) fn transactions(
     }
     found.extend(current.filter(wanted));
     Ok(found)
+}
+
+/// The offsets of the first transaction whose GTID is `wanted`. The last one in the file has no end yet: `u64::MAX`.
+pub(crate) fn find(path: &Path, deadline: Deadline, wanted: impl Fn(&Position) -> bool) -> Result<Option<Range<u64>>> {
+    let failed = |error| Error::file("cannot read", path, error);
+    let mut reader = Reader::open(path, 0, deadline).map_err(failed)?;
+    let mut start = None;
+    while let Some(event) = reader.event().map_err(failed)? {
+        match (start, event.transaction()) {
+            (Some(start), Some(next)) => return Ok(Some(start..next.offset)),
+            (None, Some(next)) if wanted(&next.gtid) => start = Some(next.offset),
+            _ => {}
+        }
+    }
+    Ok(start.map(|start| start..u64::MAX))
 }
 
 /// MariaDB's `gtid_binlog_state` at the start of a binary log file. Empty on MySQL.

@@ -14,7 +14,7 @@ use crate::sys::deadline::Deadline;
 /// How much of a log is read: the row is in the first transaction there. Printed, short rows are thirty times as long.
 const WINDOW: u64 = 1 << 19;
 const LIMIT: Duration = Duration::from_secs(20);
-const ROW_HEADERS: [&str; 3] = ["### INSERT INTO ", "### UPDATE ", "### DELETE FROM "];
+pub(super) const ROW_HEADERS: [&str; 3] = ["### INSERT INTO ", "### UPDATE ", "### DELETE FROM "];
 
 /// The first row with `key` that was inserted into the table behind this place: the values of its columns, as the tool writes them.
 /// None where it is not in the first transactions there.
@@ -46,7 +46,7 @@ pub(crate) fn count_rows(config: &Config, family: Family, log: &[u8], limit: Dur
     Ok(printed.lines().filter(is_row).count() as u64)
 }
 
-fn tool(config: &Config, family: Family) -> Result<Command> {
+pub(super) fn tool(config: &Config, family: Family) -> Result<Command> {
     let tool = match family {
         Family::MariaDb => "mariadb-binlog",
         Family::MySql => "mysqlbinlog",

@@ -16,6 +16,7 @@ pub(super) mod owner;
 mod plugins;
 pub(super) mod read_only;
 pub(super) mod rotation;
+pub(super) mod row_changes;
 pub(super) mod salvage;
 pub(super) mod stop_replication;
 pub(crate) mod tables;

@@ -19,6 +19,7 @@ pub(crate) struct Condition {
 pub(crate) enum ConditionKind {
     AdminRefused,
     ApplierBlocked,
+    Conflict,
     DiskFull,
     Lagging,
     ReceiverFailed,

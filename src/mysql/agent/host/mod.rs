@@ -76,6 +76,14 @@ impl<'a> Host<'a> {
         })
     }
 
+    /// For a clone without roles, which publishes its state as well.
+    pub(crate) fn in_cluster(context: &'a Context, config: &'a Config) -> Result<Host<'a>> {
+        Ok(Host {
+            cluster: Some(Cluster::open(context)?),
+            ..Host::open(context, config, None)?
+        })
+    }
+
     pub(crate) fn resource(&self) -> Resource<'_> {
         Resource {
             context: self.context,

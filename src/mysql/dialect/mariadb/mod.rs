@@ -4,6 +4,7 @@
 //! <https://mariadb.com/kb/en/semisynchronous-replication/>, <https://mariadb.com/kb/en/change-master-to/>.
 
 mod read;
+mod two_way;
 
 use std::time::Duration;
 
@@ -126,6 +127,29 @@ impl MariaDb {
         MariaDb { connection, version }
     }
 
+    fn replicate_from(&mut self, source: &Source<'_>) -> Result<()> {
+        self.connection.run(acknowledging(source.acknowledge))?;
+        self.connection.run(DEAD_SOURCE_LIMIT)?;
+        // The general log would contain the password.
+        allowed(self.connection.run("SET SESSION sql_log_off=1"))?;
+        let attached = self.attach(source);
+        if !source::needs_reset(&attached) {
+            return attached;
+        }
+        self.forget_source()?;
+        self.attach(source)
+    }
+
+    fn wait_for_acknowledgement(&mut self) -> Result<()> {
+        self.connection
+            .run("SET GLOBAL rpl_semi_sync_master_wait_point=AFTER_SYNC")?;
+        self.connection
+            .run(format!("SET GLOBAL rpl_semi_sync_master_timeout={NO_FALLBACK_MS}"))?;
+        self.connection
+            .run("SET GLOBAL rpl_semi_sync_master_wait_no_slave=ON")?;
+        self.connection.run("SET GLOBAL rpl_semi_sync_master_enabled=ON")
+    }
+
     fn attach(&mut self, source: &Source<'_>) -> Result<()> {
         self.connection.run(change_source(source))?;
         self.start_replication()
@@ -228,16 +252,7 @@ impl Database for MariaDb {
             self.adopt_position(position)?;
         }
         self.disable_semi_sync()?;
-        self.connection.run(acknowledging(source.acknowledge))?;
-        self.connection.run(DEAD_SOURCE_LIMIT)?;
-        // The general log would contain the password.
-        allowed(self.connection.run("SET SESSION sql_log_off=1"))?;
-        let attached = self.attach(source);
-        if !source::needs_reset(&attached) {
-            return attached;
-        }
-        self.forget_source()?;
-        self.attach(source)
+        self.replicate_from(source)
     }
 
     fn forget_source(&mut self) -> Result<()> {
@@ -247,13 +262,7 @@ impl Database for MariaDb {
     /// MariaDB waits for one acknowledgement at most.
     fn enable_semi_sync(&mut self, _acknowledgements: usize) -> Result<()> {
         self.connection.run("SET GLOBAL rpl_semi_sync_slave_enabled=OFF")?;
-        self.connection
-            .run("SET GLOBAL rpl_semi_sync_master_wait_point=AFTER_SYNC")?;
-        self.connection
-            .run(format!("SET GLOBAL rpl_semi_sync_master_timeout={NO_FALLBACK_MS}"))?;
-        self.connection
-            .run("SET GLOBAL rpl_semi_sync_master_wait_no_slave=ON")?;
-        self.connection.run("SET GLOBAL rpl_semi_sync_master_enabled=ON")
+        self.wait_for_acknowledgement()
     }
 
     fn disable_semi_sync(&mut self) -> Result<()> {

@@ -8,6 +8,7 @@ pub(crate) mod persisted;
 mod read;
 mod semi_sync;
 mod source;
+mod two_way;
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use crate::mysql::connection::{Connection, Row, quote};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{Database, Source};
-use crate::mysql::state::{ApplierWork, NO_FALLBACK_MS, Server, Thread, ThreadError};
+use crate::mysql::state::{ApplierWork, Server, Thread, ThreadError};
 use crate::redact::redact_quoted_statement;
 use crate::sys::deadline::Deadline;
 use semi_sync::SemiSyncWords;
@@ -96,6 +97,15 @@ impl MySql {
     /// `START REPLICA` and the like, for our channel alone.
     fn replica(&mut self, verb: &str, what: &str) -> Result<()> {
         self.connection.run(format!("{verb} REPLICA {what} FOR CHANNEL ''"))
+    }
+
+    fn replicate_from(&mut self, source: &Source<'_>) -> Result<()> {
+        let attached = self.attach(source);
+        if !needs_reset(&attached) {
+            return attached;
+        }
+        self.forget_source()?;
+        self.attach(source)
     }
 
     fn attach(&mut self, source: &Source<'_>) -> Result<()> {
@@ -288,12 +298,7 @@ impl Database for MySql {
             self.set(&format!("{}_{}", words.source, words.without_replica), "OFF")?;
             self.set(&format!("{}_enabled", words.replica), switch(source.acknowledge))?;
         }
-        let attached = self.attach(source);
-        if !needs_reset(&attached) {
-            return attached;
-        }
-        self.forget_source()?;
-        self.attach(source)
+        self.replicate_from(source)
     }
 
     fn forget_source(&mut self) -> Result<()> {
@@ -302,13 +307,8 @@ impl Database for MySql {
 
     fn enable_semi_sync(&mut self, acknowledgements: usize) -> Result<()> {
         let words = self.semi_sync()?;
-        let source = words.source;
         self.set(&format!("{}_enabled", words.replica), "OFF")?;
-        self.set(&format!("{source}_wait_point"), "AFTER_SYNC")?;
-        self.set(&format!("{source}_timeout"), NO_FALLBACK_MS)?;
-        self.set(&format!("{source}_{}", words.without_replica), "ON")?;
-        self.set(&format!("{source}_{}", words.count), acknowledgements)?;
-        self.set(&format!("{source}_enabled"), "ON")
+        self.wait_for_acknowledgements(words, acknowledgements)
     }
 
     fn disable_semi_sync(&mut self) -> Result<()> {

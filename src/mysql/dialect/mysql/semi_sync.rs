@@ -1,6 +1,10 @@
 //! The names of semi-synchronous replication, which changed with 8.0.26 and belong to the plugin that is loaded, not to the version:
 //! a server that baton did not launch may have the old one.
 
+use super::MySql;
+use crate::error::Result;
+use crate::mysql::state::NO_FALLBACK_MS;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SemiSyncWords {
     pub(super) source: &'static str,
@@ -21,3 +25,14 @@ pub(crate) const OLD: SemiSyncWords = SemiSyncWords {
     count: "wait_for_slave_count",
     without_replica: "wait_no_slave",
 };
+
+impl MySql {
+    pub(super) fn wait_for_acknowledgements(&mut self, words: SemiSyncWords, acknowledgements: usize) -> Result<()> {
+        let source = words.source;
+        self.set(&format!("{source}_wait_point"), "AFTER_SYNC")?;
+        self.set(&format!("{source}_timeout"), NO_FALLBACK_MS)?;
+        self.set(&format!("{source}_{}", words.without_replica), "ON")?;
+        self.set(&format!("{source}_{}", words.count), acknowledgements)?;
+        self.set(&format!("{source}_enabled"), "ON")
+    }
+}

@@ -1,0 +1,174 @@
+//! The verdict for two writable servers that replicate from each other.
+
+use super::failover::{self, Outcome, Prediction};
+use super::problems::{Problem, ProblemKind, cure_command};
+use super::server_problems::{inaccessible, not_managed};
+use super::service::{self, Service, is_up};
+use super::summary::{self, Assessment, Role, Row};
+use crate::cluster::status::Status;
+use crate::context::ClusterContext;
+use crate::mysql::admin::overview::{Access, Condition, ConditionKind, Member, Overview};
+use crate::mysql::dual_primary::published_rows;
+
+pub(super) fn assess(context: &ClusterContext, overview: &Overview) -> Assessment {
+    let is_serving = |member: &&Member| {
+        member.is_writable()
+            && !matches!(member.access, Access::Failed(_))
+            && (context.cluster.is_err() || is_up(context, &member.node))
+    };
+    let mut writable: Vec<&Member> = overview.members.iter().filter(is_serving).collect();
+    writable.sort_by_key(|member| !context.addresses_are_on(&member.node));
+    let service = service(context, overview, &writable);
+    if !service.is_writable() {
+        writable.clear();
+    }
+    let failover = predict(context, overview, service, &writable);
+    let row = |node: &String| {
+        row(
+            context,
+            overview,
+            node,
+            writable.iter().any(|member| member.node == *node),
+        )
+    };
+    Assessment {
+        summary: [
+            headline(context, overview, service, &writable),
+            describe(context, service, &failover),
+        ],
+        nodes: context.nodes().iter().map(row).collect(),
+        primary: writable.first().map(|member| member.node.clone()),
+        candidates: Vec::new(),
+        service,
+        failover,
+    }
+}
+
+fn service(context: &ClusterContext, overview: &Overview, writable: &[&Member]) -> Service {
+    let is_blocked = |member: &&Member| member.has(ConditionKind::WritesLocked) || overview.waits_for_replicas(member);
+    match (&context.cluster, writable.first()) {
+        (Ok(status), _) if !status.has_coordinator => Service::Starting,
+        (Ok(status), _) if !status.quorum => Service::NoQuorum,
+        (_, None) => Service::NoPrimary,
+        _ if writable.iter().any(is_blocked) => Service::CommitsBlocked,
+        (Ok(_), Some(first)) if !context.addresses_are_on(&first.node) => Service::NoVirtualIp,
+        _ => Service::Available,
+    }
+}
+
+fn predict(context: &ClusterContext, overview: &Overview, service: Service, writable: &[&Member]) -> Prediction {
+    let first = writable.first().map(|member| member.node.as_str());
+    let lagging = writable
+        .iter()
+        .find(|member| !member.acknowledges || !member.is_faithful());
+    let (outcome, reason) = match (
+        failover::cluster_obstacle(context, overview, service, first),
+        writable,
+        lagging,
+    ) {
+        (Some(obstacle), ..) => obstacle,
+        (None, [], _) => (Outcome::Impossible, "no node is writable".to_owned()),
+        (None, [only], _) => (Outcome::Impossible, format!("{} is the only writable node", only.node)),
+        (None, _, Some(member)) => (
+            Outcome::MayLose,
+            format!("{} does not replicate everything from its peer", member.node),
+        ),
+        (None, [_, others @ ..], None) => {
+            return Prediction {
+                outcome: Outcome::Lossless,
+                successors: others.iter().map(|member| member.node.clone()).collect(),
+                reason: None,
+            };
+        }
+    };
+    Prediction {
+        outcome,
+        successors: Vec::new(),
+        reason: Some(reason),
+    }
+}
+
+fn headline(context: &ClusterContext, overview: &Overview, service: Service, writable: &[&Member]) -> String {
+    let Some(first) = writable.first() else {
+        return service::headline(context, overview, service, "");
+    };
+    let mut names: Vec<&str> = writable.iter().map(|member| member.node.as_str()).collect();
+    names.sort_unstable();
+    let who = match names[..] {
+        [only] => format!("Only {only} is writable"),
+        _ => format!("{} are both writable", names.join(" and ")),
+    };
+    let ips = service::virtual_ips(context, &first.node).join(", ");
+    match service {
+        Service::CommitsBlocked => format!("{who}, but commits are blocked."),
+        Service::NoVirtualIp => format!("{who}, but the virtual IP is not running there."),
+        _ if ips.is_empty() => format!("{who}."),
+        _ => format!("{who}. {} serves {ips}.", first.node),
+    }
+}
+
+fn describe(context: &ClusterContext, service: Service, prediction: &Prediction) -> String {
+    let reason = prediction.reason.as_deref().unwrap_or_default();
+    match prediction.outcome {
+        _ if service == Service::NoQuorum => failover::restore_quorum(context),
+        Outcome::Lossless => "A failover now loses nothing: either node can continue alone.".to_owned(),
+        Outcome::MayLose => format!("A failover now may lose transactions: {reason}."),
+        Outcome::Impossible => format!("A failover now is impossible: {reason}."),
+        Outcome::Unknown => format!("The outcome of a failover is unknown: {reason}."),
+    }
+}
+
+/// Each node is a replica of the other one, whether or not it is writable.
+fn row(context: &ClusterContext, overview: &Overview, node: &str, is_writable: bool) -> Row {
+    let peer = context.nodes().into_iter().find(|other| other != node);
+    let mut row = summary::row(context, overview, node, peer.as_deref());
+    if is_writable && !matches!(row.role, Role::Standby) {
+        row.role = Role::Primary;
+    }
+    row
+}
+
+pub(super) fn problems(context: &ClusterContext, status: &Status, overview: &Overview) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for member in overview.members.iter().filter(|it| context.is_ready(&it.node)) {
+        if let Some(problem) = not_managed(context, status, member) {
+            found.push(problem);
+            continue;
+        }
+        if let Some(condition) = &member.condition {
+            found.push(problem(context, overview, member, condition));
+        }
+        found.extend(inaccessible(overview, member));
+    }
+    found
+}
+
+fn problem(context: &ClusterContext, overview: &Overview, member: &Member, condition: &Condition) -> Problem {
+    let (node, nodes) = (&member.node, context.nodes());
+    let mut problem = Problem::on(
+        node,
+        &condition.reason,
+        condition.cure.map(|cure| cure_command(cure, node)),
+    );
+    problem.kind = match condition.kind {
+        ConditionKind::Conflict => ProblemKind::Conflict,
+        ConditionKind::TooFewReplicas => ProblemKind::SemiSync,
+        ConditionKind::Lagging => ProblemKind::ReplicaLag,
+        ConditionKind::DiskFull => ProblemKind::DiskSpace,
+        _ if !member.replicates() => ProblemKind::ReplicaBroken,
+        _ => ProblemKind::Other,
+    };
+    if condition.kind == ConditionKind::Conflict {
+        let mut rows = published_rows(&context.tools, &context.resource.id).unwrap_or_default();
+        problem.rows = rows.remove(node).unwrap_or_default();
+        let command =
+            |node: &String| format!("baton repair --keep {node}    # if the rows of {node} are the right ones");
+        problem.next = Some(Vec::from_iter(nodes.iter().map(command)).join("\n"));
+    } else if condition.kind == ConditionKind::ReceiverFailed && problem.next.is_none() {
+        problem.next = nodes
+            .iter()
+            .find(|peer| *peer != node)
+            .map(|peer| overview.login_command(peer));
+    }
+    problem
+}

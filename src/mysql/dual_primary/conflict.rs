@@ -1,0 +1,175 @@
+//! Finds the rows at which the applier has stopped, and publishes them for `baton status`.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::node::Node;
+use crate::cluster::{Cluster, Tools, escape_non_ascii};
+use crate::error::{Error, Result};
+use crate::mysql::agent::host::fact;
+use crate::mysql::config::Config;
+use crate::mysql::connection::Connection;
+use crate::mysql::dialect;
+use crate::mysql::dialect::logs::Place;
+use crate::mysql::dialect::table::rows::{self, Key, Rows, Values};
+use crate::mysql::node::Store;
+use crate::mysql::server::{connect, row_changes};
+use crate::mysql::state::Server;
+use crate::sys::deadline::Deadline;
+
+/// The private attribute with the lines of [`describe`]. `baton report` removes it from logs by this name.
+const ATTRIBUTE: &str = "conflict-rows";
+/// How long a monitor searches, and how often it repeats that for the same conflict.
+const SEARCH: Duration = Duration::from_secs(8);
+const REFRESH: Duration = Duration::from_secs(30);
+/// How many conflicts are shown, and how much of each value and line.
+const SHOWN: usize = 5;
+const LONGEST_VALUE: usize = 40;
+const LONGEST_LINE: usize = 500;
+
+/// A change from the peer that cannot be applied to this node's rows.
+pub(super) struct Conflict {
+    /// The keys that the peer's row has before and after the change.
+    pub(super) keys: Vec<Key>,
+    pub(super) incoming: Option<Values>,
+    /// The row that the peer updated or deleted, if this node lacks it.
+    pub(super) missing: Option<Values>,
+    /// This node's rows that have one of the unique keys of the incoming row.
+    pub(super) duplicates: Vec<Values>,
+}
+
+/// A session on the local server, with the tables that it has looked at.
+pub(super) struct Session {
+    pub(super) connection: Connection,
+    tables: BTreeMap<(String, String), Rows>,
+}
+
+impl Session {
+    pub(super) fn open(config: &Config, limit: Duration) -> Result<Session> {
+        let mut connection = connect::local_connection(config, limit)?;
+        connection.run(rows::SESSION)?;
+        Ok(Session {
+            connection,
+            tables: BTreeMap::new(),
+        })
+    }
+
+    pub(super) fn table(&mut self, schema: &str, table: &str) -> Result<(&Rows, &mut Connection)> {
+        let rows = match self.tables.entry((schema.to_owned(), table.to_owned())) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(place) => place.insert(Rows::read(&mut self.connection, schema, table)?),
+        };
+        Ok((rows, &mut self.connection))
+    }
+
+    /// The conflicts of the transaction at which the applier has stopped; only the first ones if `limit` is reached.
+    pub(super) fn conflicts(&mut self, config: &Config, server: &Server, limit: Duration) -> Result<Vec<Conflict>> {
+        let deadline = Deadline::after(limit);
+        let family = dialect::product(&mut self.connection)?.family;
+        let place = Place::of_applier(&mut self.connection)?;
+        let (mut found, mut changed) = (Vec::new(), BTreeSet::new());
+        for change in row_changes::of_next_transaction(config, family, &place, &server.gtids, deadline)? {
+            let (rows, connection) = self.table(&change.schema, &change.table)?;
+            let [before, after] = [&change.before, &change.after].map(|image| rows.of_log(image.as_ref()?));
+            let is_whole = before.is_some() == change.before.is_some() && after.is_some() == change.after.is_some();
+            if deadline.expired() {
+                break;
+            } else if is_whole && rows.has_primary_key() {
+                found.extend(examine(rows, connection, before, after, &mut changed)?);
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// `changed` has the keys that the transaction has changed so far: the table does not show what the applier would find there.
+fn examine(
+    rows: &Rows,
+    connection: &mut Connection,
+    before: Option<Values>,
+    incoming: Option<Values>,
+    changed: &mut BTreeSet<Key>,
+) -> Result<Option<Conflict>> {
+    let keys = Vec::from_iter(before.iter().chain(&incoming).map(|row| rows.key(row)));
+    let mut missing = None;
+    if let Some(before) = before
+        && changed.insert(rows.key(&before))
+        && rows.find(connection, &rows.key(&before))?.is_none()
+    {
+        missing = Some(before);
+    }
+    let mut duplicates = Vec::new();
+    if let Some(row) = &incoming {
+        duplicates = rows.colliding(connection, row)?;
+        duplicates.retain(|duplicate| !changed.contains(&rows.key(duplicate)));
+        changed.insert(rows.key(row));
+    }
+    Ok((missing.is_some() || !duplicates.is_empty()).then_some(Conflict {
+        keys,
+        incoming,
+        missing,
+        duplicates,
+    }))
+}
+
+/// Three lines for each conflict.
+fn describe(session: &mut Session, conflicts: &[Conflict], own_name: &str, peer: &str) -> Result<Vec<String>> {
+    let mut lines = Vec::new();
+    for conflict in conflicts.iter().take(SHOWN) {
+        let Some(key) = conflict.keys.first() else { continue };
+        let (rows, _) = session.table(&key.schema, &key.table)?;
+        lines.push(key.to_string());
+        if conflict.missing.is_some() {
+            lines.push(format!("  {own_name}: no such row"));
+        }
+        for row in &conflict.duplicates {
+            lines.push(format!("  {own_name}: {}", rows.describe(row, LONGEST_VALUE)));
+        }
+        lines.push(match &conflict.incoming {
+            Some(row) => format!("  {peer}: {}", rows.describe(row, LONGEST_VALUE)),
+            None => format!("  {peer}: deleted"),
+        });
+    }
+    if conflicts.len() > SHOWN {
+        lines.push(format!("and {} more rows in this transaction", conflicts.len() - SHOWN));
+    }
+    Ok(lines
+        .iter()
+        .map(|line| line.chars().take(LONGEST_LINE).collect())
+        .collect())
+}
+
+pub(super) fn publish(node: &Node<'_>, server: &Server) -> Result<()> {
+    let name = fact(&node.context.instance, ATTRIBUTE);
+    let error = server.conflict().map_or("", |error| &error.text);
+    let is_new = node.host.unchanged_for("conflict", error)?.is_zero();
+    let Some(link) = server.link.as_ref().filter(|_| server.conflict().is_some()) else {
+        return node.cluster.publish_private(&name, None).map(drop);
+    };
+    if !is_new && !node.host.is_time_to_compare(REFRESH)? {
+        return Ok(());
+    }
+    let search = || {
+        let mut session = Session::open(node.config, SEARCH)?;
+        let conflicts = session.conflicts(node.config, server, SEARCH)?;
+        describe(
+            &mut session,
+            &conflicts,
+            &node.cluster.node,
+            &node.config.node_at(&link.source),
+        )
+    };
+    let lines = search().unwrap_or_else(|error| vec![format!("cannot read the rows: {error}")]);
+    let json = serde_json::to_string(&lines).map_err(|error| Error::os("encoding the rows", error))?;
+    node.cluster
+        .publish_private(&name, Some(&escape_non_ascii(&json)))
+        .map(drop)
+}
+
+/// What each node has published last.
+pub(crate) fn published_rows(tools: &Tools, resource: &str) -> Result<BTreeMap<String, Vec<String>>> {
+    let published = Cluster::outside_action(tools.clone(), resource, "").private_of_all(&fact(resource, ATTRIBUTE))?;
+    let read = |(node, json): (String, String)| Some((node, serde_json::from_str(&json).ok()?));
+    Ok(published.into_iter().filter_map(read).collect())
+}

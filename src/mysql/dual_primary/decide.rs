@@ -1,0 +1,347 @@
+//! The next step of a node, and what is wrong with it: pure functions.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::gtid::Position;
+use crate::mysql::state::{Condition, ConditionKind, Cure, Link, Server, Thread, ThreadError};
+
+/// ER_DUP_ENTRY and ER_KEY_NOT_FOUND.
+const CONFLICTS: [u32; 2] = [1062, 1032];
+/// With any other value, a conflict would be skipped, or its rows could not be read.
+const REQUIRED: [(&str, &str); 6] = [
+    ("binlog_format", "ROW"),
+    ("binlog_row_image", "FULL"),
+    ("slave_exec_mode", "STRICT"),
+    ("replica_exec_mode", "STRICT"),
+    ("slave_skip_errors", "OFF"),
+    ("replica_skip_errors", "OFF"),
+];
+/// These must differ between the nodes. MySQL has no `gtid_domain_id`.
+const DISTINCT: [&str; 3] = ["server_id", "gtid_domain_id", "auto_increment_offset"];
+
+pub(super) type Settings = BTreeMap<String, String>;
+
+#[derive(Debug, Clone)]
+pub(super) enum Peer {
+    /// Stopped or fenced; or read-only and shutting down.
+    Stopped,
+    /// Its node is lost and not fenced yet, or there is no quorum.
+    Lost,
+    /// Pacemaker runs its server, and this node cannot query it.
+    Unreachable {
+        error: String,
+        is_writable: bool,
+    },
+    Running(Box<Server>),
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct View {
+    pub(super) server: Server,
+    pub(super) peer_name: String,
+    pub(super) peer: Peer,
+    /// See [`super::record`].
+    pub(super) has_all_commits: bool,
+    /// This server has executed what the peer had a moment ago.
+    pub(super) is_caught_up: bool,
+    /// The peer has received what this server had a moment ago.
+    pub(super) peer_is_caught_up: bool,
+    /// See [`misconfiguration`].
+    pub(super) misconfiguration: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Step {
+    ContinueAlone,
+    RecordAllCommits,
+    /// Restarts replication from the start of the backlog, and so deletes the relay log.
+    Attach,
+    StartReceiver,
+    StartApplier,
+    WaitForPeer,
+    EnableWrites,
+}
+
+impl Server {
+    pub(super) fn waits_for_peer(&self) -> bool {
+        self.semi_sync.waits_for() > 0
+    }
+
+    pub(super) fn receives(&self) -> bool {
+        self.link.as_ref().is_some_and(|link| link.receiver == Thread::Running)
+    }
+
+    pub(super) fn replicates(&self) -> bool {
+        self.receives() && self.link.as_ref().is_some_and(|link| link.applier == Thread::Running)
+    }
+
+    /// In this state there is nothing to do, and no need to ask Pacemaker or the peer.
+    pub(super) fn is_paired(&self) -> bool {
+        !self.read_only && self.waits_for_peer() && self.semi_sync.clients > 0 && self.replicates()
+    }
+
+    /// The error, if the applier has stopped at a duplicate or a missing row.
+    pub(super) fn conflict(&self) -> Option<&ThreadError> {
+        let link = self.link.as_ref().filter(|link| link.applier == Thread::Stopped)?;
+        link.applier_error
+            .as_ref()
+            .filter(|error| CONFLICTS.contains(&error.code))
+    }
+}
+
+pub(super) fn next_step(view: &View) -> Option<Step> {
+    let server = &view.server;
+    let has_passing_error = server.link.as_ref().is_some_and(|link| link.applier_error.is_some());
+    match &view.peer {
+        Peer::Stopped if server.semi_sync.source_enabled => Some(Step::ContinueAlone),
+        _ if has_passing_error && server.may_resume_applier() => Some(Step::StartApplier),
+        Peer::Stopped if server.read_only => (view.has_all_commits && may_open(view)).then_some(Step::EnableWrites),
+        Peer::Stopped => record_all_commits(view),
+        Peer::Lost | Peer::Unreachable { .. } => None,
+        Peer::Running(peer) => replication_step(server, peer).or_else(|| pairing_step(view, peer)),
+    }
+}
+
+/// For a writable server that does not wait. The backlog must be applied first, because a restart may lose the relay log.
+fn record_all_commits(view: &View) -> Option<Step> {
+    (!view.has_all_commits && view.server.gtids.pending().is_empty()).then_some(Step::RecordAllCommits)
+}
+
+fn may_open(view: &View) -> bool {
+    view.misconfiguration.is_none() && view.server.gtid_problem().is_none() && view.server.full_disk().is_none()
+}
+
+fn replication_step(server: &Server, peer: &Server) -> Option<Step> {
+    if server.skips_own_transactions && server.lost_own(&peer.gtids) || server.gtid_problem().is_some() {
+        return None;
+    }
+    let Some(link) = &server.link else {
+        return Some(Step::Attach);
+    };
+    let backlog = server.gtids.pending();
+    // A new position would skip transactions whose acknowledgement the peer is waiting for.
+    let may_resume = peer.waits_for_peer() && server.semi_sync.replica_enabled && link.receiver_error.is_none();
+    match (link.receiver, link.applier) {
+        (Thread::Stopped, _) if may_resume && peer.gtids.covers(&backlog) => Some(Step::StartReceiver),
+        (Thread::Stopped, Thread::Stopped) => Some(Step::Attach),
+        // The peer was rebuilt, so the failed transaction no longer exists.
+        (_, Thread::Stopped) if link.applier_error.is_some() && !peer.gtids.covers(&backlog) => Some(Step::Attach),
+        (Thread::Stopped, _) if link.receiver_error.is_some() && backlog.is_empty() => Some(Step::Attach),
+        // The peer's commits wait for it, so a manual stop cannot be respected.
+        (Thread::Stopped, _) => Some(Step::StartReceiver),
+        _ => None,
+    }
+}
+
+fn pairing_step(view: &View, peer: &Server) -> Option<Step> {
+    let server = &view.server;
+    let may_wait =
+        !server.waits_for_peer() && server.semi_sync.clients > 0 && server.receives() && view.peer_is_caught_up;
+    if !server.read_only {
+        if may_wait {
+            return Some(Step::WaitForPeer);
+        }
+        let is_alone = !server.semi_sync.source_enabled && peer.read_only;
+        return record_all_commits(view).filter(|_| is_alone);
+    }
+    if !view.is_caught_up || !server.replicates() || !may_open(view) {
+        return None;
+    }
+    let both_wait = server.waits_for_peer() && peer.waits_for_peer() && peer.replicates();
+    if view.has_all_commits || both_wait {
+        return Some(Step::EnableWrites);
+    }
+    may_wait.then_some(Step::WaitForPeer)
+}
+
+/// Whether this node must be stopped, because the peer's commits have long been waiting for its receiver. If both are affected,
+/// the one whose name sorts last goes first, and the other one continues alone.
+pub(super) fn must_give_way(view: &View, own_name: &str, disconnected: Duration, alone_after: Duration) -> bool {
+    let limit = if *own_name < *view.peer_name {
+        2 * alone_after
+    } else {
+        alone_after
+    };
+    disconnected >= limit && blocks_peer(view)
+}
+
+pub(super) fn blocks_peer(view: &View) -> bool {
+    let peer_waits = match &view.peer {
+        Peer::Running(peer) => !peer.read_only && peer.waits_for_peer(),
+        Peer::Unreachable { is_writable, .. } => *is_writable && !view.server.read_only && view.server.waits_for_peer(),
+        Peer::Stopped | Peer::Lost => false,
+    };
+    peer_waits && !view.server.receives()
+}
+
+/// MariaDB's position for replicating from the peer: in each domain, that of the server which is behind. A source rejects a
+/// position that it has not reached, and a rebuilt one has no binary log for an older one.
+pub(super) fn resume_position(server: &Server, peer: &Server) -> Position {
+    let (mine, theirs) = (server.gtids.resume_position().list, peer.gtids.resume_position().list);
+    let mut common = Vec::new();
+    for their in theirs.iter() {
+        let my = mine.iter().find(|my| my.domain == their.domain);
+        common.extend(my.map(|my| if my.sequence < their.sequence { my } else { their }));
+    }
+    Position {
+        list: common.into_iter().collect(),
+        ..Position::default()
+    }
+}
+
+/// The first setting with which keys would collide, or conflicts would go unnoticed.
+pub(super) fn misconfiguration(own: &Settings, peer: Option<&Settings>) -> Option<String> {
+    for (name, required) in REQUIRED {
+        if let Some(value) = own.get(name).filter(|value| !value.is_empty() && *value != required) {
+            return Some(format!(
+                "{name} is {value}, but conflicts can be detected and repaired only with {required}"
+            ));
+        }
+    }
+    let number = |name: &str| own.get(name).and_then(|value| value.parse::<u32>().ok()).unwrap_or(1);
+    let (increment, offset) = (number("auto_increment_increment"), number("auto_increment_offset"));
+    if increment < offset.max(2) {
+        return Some(format!(
+            "auto_increment_increment is {increment}, but must be at least {} so that both nodes generate different keys",
+            offset.max(2)
+        ));
+    }
+    let peer = peer?;
+    if let Some(name) = DISTINCT
+        .iter()
+        .find(|name| own.contains_key(**name) && own.get(**name) == peer.get(**name))
+    {
+        return Some(format!("{name} is {} on both nodes, but must differ", own[*name]));
+    }
+    let name = "auto_increment_increment";
+    (own.get(name) != peer.get(name)).then(|| format!("{name} differs between the nodes"))
+}
+
+pub(super) fn condition(kind: ConditionKind, cure: Option<Cure>, reason: String) -> Condition {
+    Condition {
+        reason,
+        quarantined: false,
+        cure,
+        kind,
+    }
+}
+
+/// What is wrong on this node, the most important first.
+pub(super) fn diagnose(view: &View) -> Option<Condition> {
+    let (server, name) = (&view.server, &view.peer_name);
+    if let Some(reason) = server.gtid_problem().or_else(|| server.full_disk()) {
+        return Some(reason.condition());
+    }
+    if let Some(problem) = &view.misconfiguration {
+        return Some(misconfigured(problem));
+    }
+    if let Some(problem) = server
+        .link
+        .as_ref()
+        .and_then(|link| applier_problem(link, server, name))
+    {
+        return Some(problem);
+    }
+    let (kind, cure, reason) = match &view.peer {
+        Peer::Stopped if !server.read_only => (
+            ConditionKind::TooFewReplicas,
+            None,
+            format!("{name} is down, so the latest commits exist only on this node"),
+        ),
+        Peer::Stopped => (
+            ConditionKind::Other,
+            Some(Cure::AcceptLoss),
+            format!(
+                "this node stays read-only, because {name} may have committed transactions that it lacks: start {name}. If \
+                 that node is permanently lost:"
+            ),
+        ),
+        Peer::Lost if !server.waits_for_peer() => (
+            ConditionKind::TooFewReplicas,
+            None,
+            format!("{name} is joining the cluster, or is lost and not fenced yet"),
+        ),
+        Peer::Lost => (
+            ConditionKind::TooFewReplicas,
+            None,
+            format!("this node cannot continue alone until {name} is fenced"),
+        ),
+        Peer::Unreachable { error, .. } => (
+            ConditionKind::ReceiverFailed,
+            None,
+            format!("this node cannot reach the server on {name}: {error}"),
+        ),
+        Peer::Running(peer) => return beside_running_peer(view, peer),
+    };
+    Some(condition(kind, cure, reason))
+}
+
+pub(super) fn misconfigured(problem: &str) -> Condition {
+    let reason = format!("{problem}: correct it with SET GLOBAL and in the option file (see docs/dual-primary.md)");
+    condition(ConditionKind::Other, None, reason)
+}
+
+fn applier_problem(link: &Link, server: &Server, name: &str) -> Option<Condition> {
+    if let Some(error) = server.conflict() {
+        let reason = format!(
+            "write conflict: nothing from {name} is applied until it is resolved: error {}: {}",
+            error.code, error.text
+        );
+        return Some(condition(ConditionKind::Conflict, None, reason));
+    }
+    if link.applier != Thread::Stopped {
+        return None;
+    }
+    Some(match &link.applier_error {
+        Some(error) => {
+            let reason = format!(
+                "this node cannot apply a transaction from {name}: error {}: {}",
+                error.code, error.text
+            );
+            condition(
+                ConditionKind::Other,
+                (!error.may_pass()).then_some(Cure::Rebuild),
+                reason,
+            )
+        }
+        None if link.receiver == Thread::Stopped => return None,
+        None => Reason::ReplicationStopped.condition(),
+    })
+}
+
+fn beside_running_peer(view: &View, peer: &Server) -> Option<Condition> {
+    let (server, name) = (&view.server, &view.peer_name);
+    if server.skips_own_transactions && server.lost_own(&peer.gtids) {
+        return Some(Reason::LostOwnTransactions(name.clone()).condition());
+    }
+    let link = server.link.as_ref().filter(|_| !server.receives());
+    if let Some(error) = link.and_then(|link| link.receiver_error.clone()) {
+        return Some(Reason::ReceiverFailed(error).condition());
+    }
+    let (kind, reason) = if server.read_only && !view.is_caught_up {
+        (
+            ConditionKind::Lagging,
+            format!("this node is read-only until it has caught up with {name}"),
+        )
+    } else if server.read_only {
+        (
+            ConditionKind::Lagging,
+            format!("this node is read-only until {name} replicates from it semi-synchronously"),
+        )
+    } else if !server.waits_for_peer() {
+        (
+            ConditionKind::TooFewReplicas,
+            format!("commits do not wait for {name} until it has caught up"),
+        )
+    } else if server.semi_sync.clients == 0 {
+        (
+            ConditionKind::TooFewReplicas,
+            format!("commits are waiting for {name} to connect"),
+        )
+    } else {
+        return None;
+    };
+    Some(condition(kind, None, reason))
+}

@@ -1,0 +1,154 @@
+//! All actions except the recurring monitor. None of them makes a server writable.
+
+use std::path::Path;
+
+use super::node::Node;
+use crate::error::{Error, Result};
+use crate::mysql::admin::options;
+use crate::mysql::agent::upgrade;
+use crate::mysql::config::Config;
+use crate::mysql::decide::start::Recovery;
+use crate::mysql::node::{ClusterState, LocalServer};
+use crate::mysql::reseed::{self, give};
+use crate::mysql::server::{daemon, datadir, launch, owner, unit};
+use crate::mysql::state::{FailedAction, Liveness};
+use crate::ocf::env::Context;
+use crate::ocf::notify::Moment;
+use crate::ocf::params::Strictness;
+use crate::ocf::{OcfCode, Outcome, log};
+
+const CHECK_HOST: u32 = 10;
+
+pub(super) fn validate(context: &Context, config: &Config) -> Result<Outcome> {
+    if context.check_level >= CHECK_HOST {
+        launch::check_program(config)?;
+        config.admin.login()?;
+        config.replication.credentials.login()?;
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+pub(super) fn probe(context: &Context, config: &Config) -> Result<Outcome> {
+    if daemon::find(&config.datadir)? == Liveness::Absent {
+        return Ok(Outcome::plain(OcfCode::NotRunning));
+    }
+    // Commands on other nodes reach this agent through a probe.
+    for answered in [give::answer(context), options::answer(context, config)] {
+        if let Err(error) = answered {
+            log::debug(&format!("cannot answer a request from another node: {error}"));
+        }
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+pub(super) fn start(node: &Node<'_>) -> Result<Outcome> {
+    let result = start_read_only(node).map(|()| Outcome::SUCCESS);
+    node.host.note_result(FailedAction::Start, &result);
+    result
+}
+
+fn start_read_only(node: &Node<'_>) -> Result<()> {
+    let (context, config) = (node.context, node.config);
+    if !context.clone || context.promotable || !context.notifies {
+        let allowed = "the resource must be a plain clone with the meta attribute notify=true";
+        return Err(Error::parameter("clone", &context.instance, allowed));
+    }
+    if let Err(error) = unit::start_placeholder(config, context.deadline) {
+        log::debug(&format!("cannot start the placeholder unit: {error}"));
+    }
+    reseed::files::check_whole(&config.datadir)?;
+    launch::check_program(config)?;
+    if datadir::identity(&config.datadir)?.is_empty() {
+        let datadir = config.datadir.display();
+        return Err(Error::NeedsRebuild(format!(
+            "{datadir} contains no data: mount its file system, or run `baton rebuild`"
+        )));
+    }
+    let _lock = owner::take(&config.datadir, &context.instance)?;
+    node.cluster.reset_private(&node.stopping_attribute())?;
+    let server = match node.host.liveness()? {
+        Liveness::Running(_) => node.host.await_ready()?,
+        // Transactions that no client was told about are committed, and reach the peer like any others.
+        Liveness::Absent => node.host.launch(Recovery::Commit)?,
+    };
+    if !server.fully_read_only {
+        node.host.make_read_only()?;
+    }
+    if let Err(error) = upgrade::launch(config, &server.version) {
+        log::warning(&error.to_string());
+    }
+    Ok(())
+}
+
+/// Every action reads the parameters again. A failure here would restart the server.
+pub(super) fn reload(node: &Node<'_>) -> Outcome {
+    if let Err(error) = node.switch_events() {
+        log::error(&format!("cannot change the event scheduler setting: {error}"));
+    }
+    Outcome::SUCCESS
+}
+
+/// Releases the waiting commits as soon as the peer is stopped or fenced. The next monitor would do the same.
+pub(super) fn notify(node: &Node<'_>) -> Result<Outcome> {
+    let notify = &node.context.notify;
+    if let (Some(Moment::PostStop), [peer]) = (notify.moment, notify.stops())
+        && *peer != node.cluster.node
+        && node.connect()?.observe()?.semi_sync.source_enabled
+    {
+        node.continue_alone(peer)?;
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+/// Needs no valid parameter except the data directory: a stop that fails gets the node fenced.
+pub(super) fn stop(context: &Context) -> Result<Outcome> {
+    let params = context.parameters(Strictness::DefaultForReloadable);
+    let datadir = Path::new(params.text("datadir").unwrap_or_default());
+    if !datadir.is_absolute() {
+        let shown = datadir.display();
+        return Err(Error::State(format!(
+            "datadir=\"{shown}\" is not an absolute path: cannot verify that the server is stopped"
+        )));
+    }
+    let config = Config::from(context);
+    let node = config.as_ref().ok().and_then(|config| Node::open(context, config).ok());
+    let warn = |result: Result<()>| result.unwrap_or_else(|error| log::warning(&error.to_string()));
+    if let Some(node) = &node {
+        warn(node.publish_writable(None));
+    }
+    if let Liveness::Running(process) = daemon::find(datadir)? {
+        if let Some(node) = node.as_ref().filter(|_| !process.is_frozen()) {
+            match leave_pair(node) {
+                // Its shutdown would hang as well, while the peer's commits wait.
+                Err(error) if matches!(error.cause(), Error::Timeout { .. } | Error::Silent { .. }) => {
+                    log::error(&format!("{error}: killing the server"));
+                    daemon::kill(datadir, context.deadline)?;
+                }
+                other => warn(other),
+            }
+        }
+        log::phase("stop server", || daemon::stop(datadir, context.deadline))?;
+    }
+    if let Some(node) = &node {
+        warn(node.host.publish_condition(None));
+        warn(node.cluster.set_unwell(false));
+    }
+    warn(owner::release(datadir));
+    Ok(Outcome::SUCCESS)
+}
+
+/// Makes the server read-only, and then lets the peer continue alone.
+fn leave_pair(node: &Node<'_>) -> Result<()> {
+    let mut database = node.connect()?;
+    if !database.observe()?.fully_read_only {
+        node.host.make_read_only()?;
+        database = node.connect()?;
+    }
+    database.end_sessions(&[])?;
+    database.disable_semi_sync()?;
+    let told = node.cluster.set_private(&node.stopping_attribute(), "1");
+    if let Err(error) = told.and(database.prepare_shutdown()) {
+        log::debug(&format!("cannot prepare the shutdown: {error}"));
+    }
+    Ok(())
+}

@@ -1,0 +1,152 @@
+//! The recurring monitor: takes the steps that `decide.rs` asks for, and publishes the result.
+
+use std::time::Duration;
+
+use super::decide::{self, Peer, Step, View, blocks_peer, diagnose, must_give_way, next_step};
+use super::node::Node;
+use super::{conflict, observe, record, resolve};
+use crate::error::Result;
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::node::{ClusterState, LocalServer, Store};
+use crate::mysql::server::rotation;
+use crate::mysql::state::{Answer, Condition, ConditionKind, Disk, Role, Seen, Server};
+use crate::ocf::{OcfCode, Outcome, log};
+
+/// No further step begins after this time: the next monitor continues.
+const BUSY: Duration = Duration::from_secs(2);
+
+enum Finding {
+    Works(Option<Condition>),
+    /// Pacemaker is to stop the server.
+    Failed(String),
+}
+
+pub(super) fn run(node: &Node<'_>) -> Result<Outcome> {
+    let finding = match node.host.look(node.config.hang_timeout)? {
+        Seen::Absent => {
+            return Ok(failed(
+                node,
+                OcfCode::NotRunning,
+                "the server is not running".to_owned(),
+            ));
+        }
+        Seen::Running(_, Answer::Silent(how)) => Finding::Failed(Reason::NotAnswering(how).to_string()),
+        Seen::Running(_, Answer::Refused(how)) => Finding::Works(Some(Reason::AgentRefused(how).condition())),
+        // A restart would not repair Pacemaker's tools or the network.
+        Seen::Running(_, Answer::Server(server)) => attend(node, *server).unwrap_or_else(|error| {
+            Finding::Works(Some(decide::condition(ConditionKind::Other, None, error.to_string())))
+        }),
+    };
+    let condition = match finding {
+        Finding::Works(condition) => condition,
+        Finding::Failed(reason) => return Ok(failed(node, OcfCode::ErrGeneric, reason)),
+    };
+    let chores = [
+        node.host.publish_condition(condition.as_ref()),
+        node.host.show_health(),
+        node.host.expire_failure(),
+        node.host.update_notices(Role::Replica),
+        rotation::reopen_rotated_logs(node.config),
+    ];
+    for error in chores.into_iter().filter_map(Result::err) {
+        log::debug(&error.to_string());
+    }
+    Ok(condition.map_or(Outcome::SUCCESS, |it| Outcome::because(OcfCode::Success, it.reason)))
+}
+
+/// The virtual IP moves without waiting for the stop.
+fn failed(node: &Node<'_>, code: OcfCode, reason: String) -> Outcome {
+    if let Err(error) = node.publish_writable(None) {
+        log::warning(&format!("cannot publish that this node is not writable: {error}"));
+    }
+    Outcome::because(code, reason)
+}
+
+fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
+    if !server.read_only && server.disk == Disk::Fine {
+        let limit = node.config.write_timeout.min(node.context.deadline.remaining() / 2);
+        server.disk = node.host.probe_disk(limit)?;
+    }
+    match &server.disk {
+        Disk::Stuck(how) => return Ok(Finding::Failed(Reason::DiskStuck(how.clone()).to_string())),
+        // It cannot acknowledge either, so the peer's commits would wait as well.
+        Disk::Full(place) if !server.read_only && server.waits_for_peer() => {
+            return Ok(Finding::Failed(Reason::DiskFull(place.clone()).to_string()));
+        }
+        _ => {}
+    }
+    let mut condition =
+        decide::misconfiguration(&node.settings()?, None).map(|problem| decide::misconfigured(&problem));
+    let mut view = None;
+    if !server.is_paired() {
+        let last = take_steps(node, server)?;
+        (server, condition) = (last.server.clone(), diagnose(&last));
+        view = Some(last);
+    }
+    node.publish_writable(Some(&server))?;
+    let is_blocking = view.as_ref().is_some_and(blocks_peer);
+    let blocked_for = node.host.unchanged_for("blocks-peer", &is_blocking.to_string())?;
+    if let Some(view) =
+        view.filter(|it| must_give_way(it, &node.cluster.node, blocked_for, node.config.policy.alone_after))
+    {
+        let name = view.peer_name;
+        return Ok(Finding::Failed(format!(
+            "cannot receive from {name}: stopping, so that {name} can continue alone"
+        )));
+    }
+    conflict::publish(node, &server)?;
+    Ok(Finding::Works(condition.or_else(|| weakness(node, &server))))
+}
+
+fn weakness(node: &Node<'_>, server: &Server) -> Option<Condition> {
+    if let Some(winner) = resolve::unfinished(&node.context.instance) {
+        let reason = format!("`baton repair --keep {winner}` is running, or was interrupted and must be repeated");
+        return Some(decide::condition(ConditionKind::Other, None, reason));
+    }
+    let policy = node.config.policy;
+    let lag = server.link.as_ref().and_then(|link| link.lag);
+    let reason = match &node.config.mistake {
+        _ if server.disk == Disk::Locked => Reason::WritesLocked,
+        _ if lag.is_some_and(|lag| lag > policy.max_lag) => Reason::Lagging(policy.max_lag),
+        Some(mistake) => Reason::Mistake(mistake.clone()),
+        None => server.weakness(policy)?,
+    };
+    Some(reason.condition())
+}
+
+/// Takes each step at most once, and returns the last view.
+fn take_steps(node: &Node<'_>, server: Server) -> Result<View> {
+    let (deadline, disk) = (node.context.deadline.within(BUSY), server.disk.clone());
+    let mut view = observe::view(node, server)?;
+    let mut taken = Vec::new();
+    while let Some(step) = next_step(&view).filter(|step| !taken.contains(step)) {
+        take(node, step, &view)?;
+        taken.push(step);
+        let server = Server {
+            disk: disk.clone(),
+            ..node.connect()?.observe()?
+        };
+        // A receiver that keeps failing looks healthy just after its restart, so its error is reported instead.
+        if matches!(step, Step::Attach | Step::StartReceiver) {
+            break;
+        }
+        if deadline.expired() {
+            return Ok(View { server, ..view });
+        }
+        view = observe::view(node, server)?;
+    }
+    Ok(view)
+}
+
+fn take(node: &Node<'_>, step: Step, view: &View) -> Result<()> {
+    match (step, &view.peer) {
+        (Step::ContinueAlone, _) => node.continue_alone(&view.peer_name),
+        (Step::RecordAllCommits, _) => record::write(&node.context.instance, node.config),
+        (Step::Attach, Peer::Running(peer)) => node.attach(&view.peer_name, peer),
+        (Step::Attach, _) => Ok(()),
+        (Step::StartReceiver, _) => node.connect()?.start_replication(),
+        (Step::StartApplier, _) => node.connect()?.start_applier(),
+        (Step::WaitForPeer, _) => node.wait_for_peer(&view.peer_name),
+        (Step::EnableWrites, _) => node.enable_writes(),
+    }
+}

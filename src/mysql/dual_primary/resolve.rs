@@ -1,0 +1,276 @@
+//! One node's part of `baton repair --keep`. No transaction is skipped.
+//!
+//! At each conflict, this node's rows make way outside the binary log, so that the peer's transaction applies as a whole. Once the
+//! backlog is applied, the final version of each affected row is written to the binary log: the winner's is the one that it had
+//! before, the loser's the one that it has now. The peer applies that, so both end with the same rows even if only one had stopped.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::conflict::{Conflict, Session};
+use crate::cluster::configuration::Resource;
+use crate::error::{During, Error, Result};
+use crate::mysql::agent::host::locks::Guarded;
+use crate::mysql::agent::host::{Host, directory};
+use crate::mysql::config::{self, Config};
+use crate::mysql::connection::Connection;
+use crate::mysql::dialect::table::rows::{Key, Values, as_administrator};
+use crate::mysql::server::{connect, observe};
+use crate::mysql::state::{Server, Thread, format};
+use crate::sys::deadline::Deadline;
+use crate::sys::{clock, files};
+
+/// For one statement, which may wait for the locks of applications.
+const ASK: Duration = Duration::from_secs(60);
+const PEER: Duration = Duration::from_secs(5);
+/// An applier that stopped long ago has much to execute.
+pub(crate) const CATCH_UP: Duration = Duration::from_secs(24 * 3600);
+const STEP: Duration = Duration::from_millis(50);
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Request {
+    pub(crate) winner: String,
+    /// The rows whose final version is on its way from the peer.
+    pub(crate) settled: BTreeSet<Key>,
+}
+
+/// What is left to do for the rows that have made way. It is on disk, so that an interrupted repair can be repeated.
+#[derive(Default, Serialize, Deserialize)]
+struct Journal {
+    winner: String,
+    /// Each affected key, with the row that it had on this node.
+    rows: Vec<(Key, Option<Values>)>,
+}
+
+fn journal_path(instance: &str) -> PathBuf {
+    directory(instance).join("repair.json")
+}
+
+/// Where a node keeps every row that a repair has deleted, as SQL.
+pub(crate) fn archive(instance: &str) -> PathBuf {
+    directory(instance).join("replaced-rows.sql")
+}
+
+fn read_journal(instance: &str) -> Result<Option<Journal>> {
+    let path = journal_path(instance);
+    let Some(bytes) = files::read(&path)? else {
+        return Ok(None);
+    };
+    format::value(bytes).map(Some).map_err(|defect| Error::Unreadable {
+        place: path.display().to_string(),
+        why: defect.to_string(),
+    })
+}
+
+/// The winner of a repair that has not finished on this node.
+pub(super) fn unfinished(instance: &str) -> Option<String> {
+    Some(read_journal(instance).ok()??.winner)
+}
+
+/// For a node whose data is replaced.
+pub(crate) fn abandon(instance: &str) -> Result<()> {
+    files::remove(&journal_path(instance))
+}
+
+/// Gets this node's applier past all conflicts in what the peer has written so far. Returns the keys of the rows that it wrote.
+///
+/// # Errors
+/// Also when a conflict cannot be resolved row by row.
+pub(crate) fn run(resource: &Resource, own_name: &str, request: &Request) -> Result<BTreeSet<Key>> {
+    let (context, config) = config::of(resource, own_name, CATCH_UP)?;
+    let _lock = Host::in_cluster(&context, &config)?.lock(Guarded::Role)?;
+    let mut repair = Repair {
+        config: &config,
+        instance: &resource.id,
+        session: Session::open(&config, ASK)?,
+        journal: read_journal(&resource.id)?.unwrap_or_default(),
+    };
+    repair.journal.winner.clone_from(&request.winner);
+    let applied = repair.apply_backlog(&request.settled);
+    // Also after a failure: the winner's rows must come back.
+    let written = match request.winner == own_name {
+        true => repair.write_final_rows(Version::BeforeRepair),
+        false => repair.write_final_rows(Version::Current),
+    };
+    let archive = archive(&resource.id);
+    let written = written.during(format!(
+        "writing the resolved rows (the previous ones are in {})",
+        archive.display()
+    ))?;
+    abandon(&resource.id)?;
+    applied.map(|()| written)
+}
+
+#[derive(Clone, Copy)]
+enum Version {
+    BeforeRepair,
+    Current,
+}
+
+struct Repair<'a> {
+    config: &'a Config,
+    instance: &'a str,
+    session: Session,
+    journal: Journal,
+}
+
+impl Repair<'_> {
+    fn apply_backlog(&mut self, settled: &BTreeSet<Key>) -> Result<()> {
+        let mut database = connect::local(self.config, ASK)?;
+        let first = database.observe()?;
+        let Some(link) = &first.link else { return Ok(()) };
+        let peer = observe::remote(self.config, &self.config.node_at(&link.source), PEER);
+        let goal = match peer {
+            Ok(peer) if first.receives() => peer.binlog_position,
+            _ => first.gtids.pending(),
+        };
+        let mut stuck_at = None;
+        loop {
+            let server = Deadline::after(CATCH_UP).poll("the applier", STEP, || {
+                let server = database.observe()?;
+                let is_stopped = server.link.as_ref().is_none_or(|link| link.applier == Thread::Stopped);
+                let is_drained = !server.receives() && server.gtids.pending().is_empty();
+                Ok((is_stopped || is_drained || server.gtids.covers(&goal)).then_some(server))
+            })?;
+            let Some(error) = server.link.as_ref().and_then(|link| link.applier_error.as_ref()) else {
+                return Ok(());
+            };
+            let mut conflicts = Vec::new();
+            if server.conflict().is_some() || error.may_pass() {
+                conflicts = self.session.conflicts(self.config, &server, ASK)?;
+            }
+            // Applications may have changed a row just now, so the applier gets one more try.
+            if conflicts.is_empty() && stuck_at.replace(error.clone()).as_ref() == Some(error) {
+                return Err(Error::NeedsRebuild(format!(
+                    "cannot identify conflicting rows for error {}: {}",
+                    error.code, error.text
+                )));
+            }
+            self.make_way(&conflicts, settled)?;
+            if !can_start_applier(&server) {
+                return Err(Error::State(
+                    "replication is stopped: repeat this command when both nodes are up".to_owned(),
+                ));
+            }
+            database.start_applier()?;
+        }
+    }
+
+    fn make_way(&mut self, conflicts: &[Conflict], settled: &BTreeSet<Key>) -> Result<()> {
+        let (mut statements, mut displaced) = (Vec::new(), Vec::new());
+        for conflict in conflicts {
+            let Some(first) = conflict.keys.first() else { continue };
+            let (rows, connection) = self.session.table(&first.schema, &first.table)?;
+            if let Some(obstacle) = rows.obstacle {
+                let table = format!("{}.{}", first.schema, first.table);
+                return Err(Error::NeedsRebuild(format!(
+                    "cannot replace individual rows of {table}: {obstacle}"
+                )));
+            }
+            let duplicates = conflict.duplicates.iter().map(|row| rows.key(row));
+            for key in conflict.keys.iter().cloned().chain(duplicates) {
+                if !settled.contains(&key) && !self.journal.rows.iter().any(|(known, _)| *known == key) {
+                    let row = rows.find(connection, &key)?;
+                    self.journal.rows.push((key, row));
+                }
+            }
+            for row in &conflict.duplicates {
+                displaced.push(rows.insert(row));
+                statements.push(rows.delete(&rows.key(row)));
+            }
+            // It only has to exist: the peer's change overwrites or deletes it.
+            statements.extend(conflict.missing.iter().map(|row| rows.insert_ignore(row)));
+        }
+        self.save_journal()?;
+        self.keep(&displaced)?;
+        let connection = &mut self.session.connection;
+        connection.run("SET SESSION sql_log_bin=0")?;
+        let done = as_administrator(connection, |connection| {
+            connection.run("START TRANSACTION")?;
+            commit(connection, statements)
+        });
+        done.and(connection.run("SET SESSION sql_log_bin=1"))
+    }
+
+    /// Each row is deleted and inserted, because the server does not log an update that changes nothing.
+    fn write_final_rows(&mut self, version: Version) -> Result<BTreeSet<Key>> {
+        if self.journal.rows.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        let mut writer = connect::local_connection(self.config, ASK)?;
+        // On a connection of its own, because super_read_only cannot change inside a transaction.
+        as_administrator(&mut writer, |_| {
+            self.session.connection.run("START TRANSACTION")?;
+            let (mut deletes, mut inserts, mut displaced) = (Vec::new(), BTreeMap::new(), Vec::new());
+            for (key, original) in &self.journal.rows {
+                let (rows, connection) = self.session.table(&key.schema, &key.table)?;
+                let current = rows.lock(connection, key)?;
+                let last = match version {
+                    Version::BeforeRepair => original,
+                    Version::Current => &current,
+                };
+                if current.is_none() && last.is_none() {
+                    // The peer may have this row, and a delete is logged only for one that exists.
+                    deletes.extend(original.iter().map(|row| rows.insert_ignore(row)));
+                }
+                deletes.push(rows.delete(key));
+                inserts.extend(last.iter().map(|row| (rows.key(row), rows.insert(row))));
+                displaced.extend(current.iter().filter(|_| *last != current).map(|row| rows.insert(row)));
+            }
+            self.keep(&displaced)?;
+            commit(
+                &mut self.session.connection,
+                deletes.into_iter().chain(inserts.into_values()).collect(),
+            )
+        })?;
+        Ok(self.journal.rows.iter().map(|(key, _)| key.clone()).collect())
+    }
+
+    fn save_journal(&self) -> Result<()> {
+        let json = serde_json::to_vec(&format::versioned(&self.journal));
+        files::private_directory(&directory(self.instance))?;
+        files::replace(
+            &journal_path(self.instance),
+            &json.map_err(|error| Error::os("encoding the rows", error))?,
+        )
+    }
+
+    fn keep(&self, inserts: &[String]) -> Result<()> {
+        if inserts.is_empty() {
+            return Ok(());
+        }
+        let path = archive(self.instance);
+        let text = format!(
+            "-- {}\nSET time_zone='+00:00';\n{};\n",
+            clock::utc_stamp(),
+            inserts.join(";\n")
+        );
+        let written = files::append_regular(&path).and_then(|mut file| {
+            file.write_all(text.as_bytes())?;
+            file.sync_all()
+        });
+        written.map_err(|error| Error::file("cannot write", path, error))
+    }
+}
+
+/// With the receiver stopped as well, MariaDB would delete the relay log.
+fn can_start_applier(server: &Server) -> bool {
+    server.keeps_relay_log
+        || server
+            .link
+            .as_ref()
+            .is_some_and(|link| link.receiver != Thread::Stopped)
+}
+
+/// Runs these statements in the open transaction, and ends it.
+fn commit(connection: &mut Connection, statements: Vec<String>) -> Result<()> {
+    let done = statements
+        .into_iter()
+        .try_for_each(|statement| connection.run(statement));
+    let ended = connection.run(if done.is_ok() { "COMMIT" } else { "ROLLBACK" });
+    done.and(ended)
+}
