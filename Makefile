@@ -57,6 +57,7 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	cargo test --quiet --release --test server --test replication --test netns --test fence --test serve cost -- --ignored --nocapture --test-threads 1
 	cargo test --quiet --test bare cost -- --ignored --nocapture --test-threads 1
 	tests/rebuild-speed
+	tests/bench/dual-primary
 	failed=0; for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
 	tests/bench/run && exit $$failed
 
@@ -74,6 +75,7 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	install -d $(SBIN) $(AGENTS) $(UNITS) $(SHARE)/baton/ocf-metadata $(SHARE)/baton/hooks $(DOC)/docs $(DOC)/crm-examples
 	$(call put,755,$(BINARY),$(SBIN))
 	$(call link,$(AGENTS)/mysql)
+	$(call link,$(AGENTS)/dual-primary)
 	$(call link,$(AGENTS)/floating-ip)
 	$(call link,$(SBIN)/fence_baton)
 	$(BINARY) generate $(SHARE)

@@ -15,6 +15,8 @@ mod addresses;
 mod backup;
 #[path = "bare/data.rs"]
 mod data;
+#[path = "bare/dual_primary.rs"]
+mod dual_primary;
 #[path = "bare/existing.rs"]
 mod existing;
 #[path = "bare/failures.rs"]

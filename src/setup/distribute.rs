@@ -10,6 +10,7 @@ use super::plan::step::{Action, Phase, Step};
 use super::secrets::Authority;
 use super::session::Session;
 use super::spec::CA_FILE;
+use super::spec::DUAL_PRIMARY_FILE;
 use super::vips::Vips;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
@@ -19,7 +20,7 @@ use crate::mysql::admin::provision::CERTIFICATE;
 pub(crate) fn apply_config(context: &mut ClusterContext, paths: &[PathBuf], yes: bool) -> Result<Health> {
     let mut files = Vec::new();
     for path in paths {
-        if path.ends_with("zz-baton.cnf") || path == Path::new(CERTIFICATE) {
+        if path.ends_with("zz-baton.cnf") || path.ends_with(DUAL_PRIMARY_FILE) || path == Path::new(CERTIFICATE) {
             return Err(Error::State(format!(
                 "{} differs between the nodes: edit it on each node, then run `baton restart`",
                 path.display()
@@ -52,8 +53,12 @@ pub(crate) fn apply_config(context: &mut ClusterContext, paths: &[PathBuf], yes:
         let title = "Reload the servers' TLS certificates";
         steps.extend(Step::on_each(title, Phase::Completion, nodes.iter().map(reload)));
     }
-    let title =
-        "Restart the servers one at a time. A switchover precedes the last restart: writes pause for about a second";
+    let title = match resource.is_dual_primary() {
+        true => "Restart the servers one at a time",
+        false => {
+            "Restart the servers one at a time. A switchover precedes the last restart: writes pause for about a second"
+        }
+    };
     let resource = resource.id.clone();
     steps.push(Step::new(title, Phase::Completion, Action::Restart { resource }));
     let notes = [format!(

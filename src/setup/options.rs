@@ -40,6 +40,9 @@ pub(crate) struct SetupOptions {
     /// An extra node that votes for quorum but runs no database
     #[arg(long, value_name = "NODE")]
     witness: Option<String>,
+    /// Make both of two servers writable (master-master); a single primary is safer, see docs/dual-primary.md
+    #[arg(long, conflicts_with_all = ["adopt", "reader_address"])]
+    dual_primary: bool,
     /// Replace ocf:heartbeat:mysql or ocf:heartbeat:mariadb in this node's running cluster
     #[arg(long, conflicts_with_all = ["nodes", "witness", "address", "data_from", "sbd", "second_link"])]
     pub(super) adopt: bool,
@@ -151,6 +154,8 @@ impl SetupOptions {
             .spec(mode, self.nodes.clone(), self.witness.clone(), vips, names)?;
         spec.data_from = self.data_from.as_ref().map(|node| names.host_name(node));
         spec.node_ids = corosync_conf()?.node_ids();
+        spec.dual_primary = self.dual_primary;
+        check_topology(&spec, cluster)?;
         if cluster.is_some_and(ClusterContext::has_watchdogs) {
             spec.sbd = Sbd::AlreadyEnabled;
         } else if self.sbd && spec.nodes.len() < sbd::MIN_NODES {
@@ -193,6 +198,11 @@ impl SetupOptions {
 
 impl AddOptions {
     pub(super) fn spec(&self, context: &ClusterContext, names: &Names) -> Result<ClusterSpec> {
+        if context.resource.is_dual_primary() {
+            return Err(Error::State(
+                "a dual-primary cluster has exactly two database nodes".to_owned(),
+            ));
+        }
         let no_primary = || Error::State("the cluster has no primary to copy from: baton status".to_owned());
         let (primary, node) = (context.primary().ok_or_else(no_primary)?, names.host_name(&self.node));
         let (node_ids, database_nodes) = (own_members()?, context.nodes());
@@ -249,6 +259,7 @@ impl CommonOptions {
             has_fencing: mode.primary().is_some(),
             mode,
             nodes,
+            dual_primary: false,
             witness: witness.map(|node| names.host_name(&node)),
             node_ids: BTreeMap::new(),
             addresses: names.addresses.clone(),
@@ -263,6 +274,21 @@ impl CommonOptions {
             monitoring: Monitoring::default(),
         })
     }
+}
+
+fn check_topology(spec: &ClusterSpec, cluster: Option<&ClusterContext>) -> Result<()> {
+    let problem = match (
+        spec.dual_primary,
+        cluster.map(|context| context.resource.is_dual_primary()),
+    ) {
+        (true, Some(false)) => "this cluster has a single primary: to change that, run `baton remove --all` first",
+        (false, Some(true)) => "this cluster has two primaries: add --dual-primary, or run `baton remove --all` first",
+        (true, _) if spec.database_nodes().len() != 2 => {
+            "--dual-primary needs exactly two servers; a third node can be a --witness"
+        }
+        _ => return Ok(()),
+    };
+    Err(Error::State(problem.to_owned()))
 }
 
 /// A new node's watchdog must match the time that the others wait for it.

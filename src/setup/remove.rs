@@ -81,6 +81,8 @@ fn check_removable(context: &ClusterContext, node: &str) -> Result<bool> {
     let status = context.status()?.node(node);
     let problem = if !nodes.iter().any(|name| name == node) {
         format!("there is no node {node}; the nodes are {}", nodes.join(", "))
+    } else if context.resource.is_dual_primary() && context.nodes().iter().any(|name| name == node) {
+        "a dual-primary cluster needs both database nodes: use `baton remove --all`".to_owned()
     } else if node == context.own_name {
         format!("run this command on a node that stays, not on {node}")
     } else if context.has_watchdogs() && (voters < sbd::MIN_NODES || voters * 2 <= nodes.len()) {
@@ -106,7 +108,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
         return Err(Error::State(message.to_owned()));
     }
     match context.primary() {
-        Some(primary) if primary == *local => {}
+        Some(_) if context.is_primary(local) => {}
         Some(primary) => return Err(Error::State(format!("run this command on the primary, {primary}"))),
         None => return Err(Error::State("the cluster has no primary: baton status".to_owned())),
     }

@@ -21,6 +21,8 @@ pub(crate) const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";
 pub(crate) const CA_KEY_FILE: &str = "/etc/baton/ca.key";
 /// Under /etc/mysql, where AppArmor lets the server read.
 pub(crate) const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
+/// The name of the option file, beside the other settings, that differs between two primaries.
+pub(crate) const DUAL_PRIMARY_FILE: &str = "zz-baton-dual-primary.cnf";
 /// The environment file of baton-serve.service.
 pub(crate) const SERVE_FILE: &str = "/etc/default/baton-serve";
 /// The SQL that lets local users log in through the virtual IP. It has their password hashes.
@@ -96,6 +98,8 @@ pub(crate) struct ClusterSpec {
     pub(crate) mode: Mode,
     /// All nodes; the witness comes last.
     pub(crate) nodes: Vec<String>,
+    /// Both database nodes are writable.
+    pub(crate) dual_primary: bool,
     /// A node that votes, but runs no database.
     pub(crate) witness: Option<String>,
     /// The IDs of the nodes that are members already.

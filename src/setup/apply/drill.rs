@@ -31,12 +31,15 @@ pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
     }
     let mut context = pacemaker::context()?;
     let all_online = context.configuration.nodes().iter().all(|node| context.is_ready(node));
-    if !all_online || context.primary().as_ref() != Some(&drill.primary) {
+    if !all_online || !context.is_primary(&drill.primary) {
         output::say("Skipping the drill: a node is offline, or the primary has moved.");
         return Ok(Health::Fine);
     }
     if drill.fences {
         fence(&mut context, &drill.replica)?;
+    }
+    if !drill.switches {
+        return Ok(Health::Fine);
     }
     // Applications may not use the virtual IP yet, so the primary must move back.
     let _guard = SignalGuard::new()?;

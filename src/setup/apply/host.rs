@@ -8,10 +8,12 @@ use ipnet::IpNet;
 use super::files as written;
 use super::pacemaker;
 use crate::alerts::store::ledger_file;
+use crate::cluster::configuration::Resource;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision;
 use crate::mysql::admin::tuning::Tuning;
+use crate::mysql::dual_primary::record;
 use crate::operations::standby;
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{apt, firewall, install, interfaces, sbd};
@@ -51,6 +53,16 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         },
         Change::ReloadCertificate(parameters) => provision::reload_certificate(parameters),
         Change::Tune => Tuning::look(resource, node)?.write(),
+        Change::DeclareComplete(parameters) => {
+            let parameters = parameters.clone();
+            record::declare_complete(
+                &Resource {
+                    parameters,
+                    ..default_resource()
+                },
+                node,
+            )
+        }
         Change::CreateAdmin(parameters, login) => provision::create_admin(parameters, login.as_ref()),
         Change::DropAdmin(parameters) => provision::drop_admin(parameters),
         Change::CreateAccounts => provision::create_replication_accounts(&pacemaker::context()?.resource.parameters),
@@ -156,6 +168,7 @@ fn leave_cluster() -> Result<()> {
     }
     archive_cib()?;
     provision::forget_cluster(&default_resource())?;
+    record::remove(&default_resource().id)?;
     files::remove(Path::new(corosync::KEY_FILE))?;
     files::remove(Path::new(corosync::FILE))
 }

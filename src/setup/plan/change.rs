@@ -54,6 +54,8 @@ pub(crate) enum Change {
     ReloadCertificate(Parameters),
     /// Writes the replication defaults that no option file sets.
     Tune,
+    /// Lets the first node of a dual-primary pair become writable before its peer has data.
+    DeclareComplete(Parameters),
     /// Creates the agent's account, as the given administrator or else as one that this node knows.
     CreateAdmin(Parameters, Option<AdminLogin>),
     DropAdmin(Parameters),
@@ -159,6 +161,7 @@ impl Change {
             Change::WriteAccountScript(_) => format!("write {ACCOUNT_SCRIPT}"),
             Change::RemoveStaticVip(vip, path) => format!("comment out {vip} in {}", path.display()),
             Change::AddVip(vip) => format!("keep {vip} until the next reboot"),
+            Change::DeclareComplete(_) => "let it become writable without its peer".to_owned(),
             Change::CreateAccounts => format!("create the user {REPLICATION_USER}"),
             Change::MakeReadOnly(_) => "set read_only".to_owned(),
             _ => return None,
@@ -192,10 +195,7 @@ impl Change {
             Change::ValidateOptions(_) => "# Let the server check its option files.".to_owned(),
             Change::ReloadCertificate(_) => "# Make the server reload its certificate.".to_owned(),
             Change::DropAdmin(_) => format!("# DROP USER {ADMIN_USER}@localhost"),
-            Change::Tune => format!(
-                "# {}: parallel replication, unless you have configured it",
-                tuning::FILE
-            ),
+            Change::Tune => format!("# {}: parallel replication, unless you have set it", tuning::FILE),
             Change::AwaitData(_) => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
             Change::ResetCluster => format!(
                 "# Unless it is a member already:\nsystemctl stop pacemaker.service corosync.service\n\
@@ -233,6 +233,7 @@ impl Change {
             | Change::RemoveStaticVip(..)
             | Change::CreateAdmin(..)
             | Change::CreateAccounts
+            | Change::DeclareComplete(_)
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use super::change::Change;
 use super::layout::Layout;
-use super::settings::{self, DEFAULTS_FILE, PERSISTED_FILE};
+use super::settings::{self, DEFAULTS_FILE, PERSISTED_FILE, Settings};
 use crate::cluster::corosync::CorosyncConf;
-use crate::mysql::admin::provision::AdminLogin;
+use crate::cluster::crm::pairs;
+use crate::mysql::admin::provision::{AdminLogin, Family};
 use crate::platform::deb::Package;
 use crate::setup::facts::server_files::{CONFIG_DIRECTORY, ServerFiles};
-use crate::setup::spec::CA_FILE;
+use crate::setup::spec::{CA_FILE, DUAL_PRIMARY_FILE};
 
 /// What was read or generated for a plan. Not `Debug`: most of it is secret.
 #[derive(Default)]
@@ -61,6 +62,16 @@ impl Layout<'_> {
         }
         let text = settings::with_server_id(&text, group, self.server_ids[node]);
         changes.extend([Change::write(product.settings_file(), text), Change::Tune]);
+        if self.spec.dual_primary {
+            let (file, own) = (product.settings_file(), self.dual_primary_settings(node));
+            changes.push(Change::write(
+                file.with_file_name(DUAL_PRIMARY_FILE),
+                settings::option_file(group, &own),
+            ));
+            if !self.gets_copy(node) {
+                changes.push(Change::DeclareComplete(self.parameters()));
+            }
+        }
         changes
     }
 
@@ -74,7 +85,35 @@ impl Layout<'_> {
     pub(super) fn changed_settings(&self) -> Vec<String> {
         let id = ("server_id".to_owned(), self.server_ids[&self.primary.node].to_string());
         let all = [vec![id], self.settings.clone(), settings::defaults(self.server)].concat();
-        settings::changes(self.server, &all)
+        let mut lines = settings::changes(self.server, &all);
+        if self.spec.dual_primary {
+            lines.extend(settings::changes(
+                self.server,
+                &self.dual_primary_settings(&self.primary.node),
+            ));
+        }
+        lines
+    }
+
+    /// Keeps the keys and the GTIDs of two writable servers apart.
+    fn dual_primary_settings(&self, node: &str) -> Settings {
+        let current = self.primary.settings().filter(|_| self.spec.mode.primary().is_some());
+        let primary_is_second = current.is_some_and(|settings| settings.number("auto_increment_offset") == 2);
+        let offset = if (node == self.primary.node) == primary_is_second {
+            "2"
+        } else {
+            "1"
+        };
+        let mut own = pairs(&[
+            ("auto_increment_increment", "2"),
+            ("auto_increment_offset", offset),
+            ("binlog_row_image", "FULL"),
+        ]);
+        own.extend(pairs(&self.server.product.settings_against_skipping()));
+        if self.server.product.family == Family::MariaDb {
+            own.push(("gtid_domain_id".to_owned(), self.server_ids[node].to_string()));
+        }
+        own
     }
 
     pub(super) fn describe_copied_files(&self, files: &SharedFiles) -> Vec<String> {

@@ -3,6 +3,8 @@
 pub(super) mod access;
 pub(super) mod change;
 pub(super) mod checks;
+mod drill;
+mod dual_primary;
 pub(super) mod files;
 pub(super) mod layout;
 pub(super) mod monitoring;
@@ -17,6 +19,8 @@ mod vip;
 mod vip_steps;
 pub(super) mod warnings;
 
+#[cfg(test)]
+mod dual_primary_tests;
 #[cfg(test)]
 mod settings_tests;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use ipnet::IpNet;
 
+use super::dual_primary;
 use super::layout::Layout;
 use super::settings::Tls;
 use crate::cluster::configuration::Resource;
@@ -62,7 +63,7 @@ impl Layout<'_> {
                 objects.extend(new_vips(&spec.vips));
                 objects.extend(base(nodes, properties, spec.timing));
                 objects.extend(spec.witness.as_deref().map(ban));
-                objects
+                dual_primary::adapt(spec, objects)
             }
             Mode::Adopt { resource, kept } => {
                 database(resource, nodes, instances, [params, kept.clone()].concat(), spec.timing)
@@ -86,7 +87,7 @@ impl Layout<'_> {
             objects.extend(new_vips(&spec.vips));
             objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(sbd_properties(spec.timing))));
         }
-        objects
+        dual_primary::adapt(spec, objects)
     }
 }
 

@@ -60,6 +60,7 @@ pub(crate) struct Drill {
     pub(crate) primary: String,
     pub(crate) replica: String,
     pub(crate) fences: bool,
+    pub(crate) switches: bool,
     /// What the administrator should do first.
     pub(crate) advice: Vec<String>,
 }
@@ -135,6 +136,7 @@ impl Step {
                 primary,
                 replica,
                 fences,
+                switches,
                 ..
             }) => {
                 if *fences {
@@ -143,7 +145,9 @@ impl Step {
                             .map(|command| format!("{command} {replica}")),
                     );
                 }
-                lines.extend([replica, primary].map(|node| format!("baton switchover {node}")));
+                if *switches {
+                    lines.extend([replica, primary].map(|node| format!("baton switchover {node}")));
+                }
             }
         }
         lines

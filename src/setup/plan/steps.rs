@@ -7,8 +7,7 @@ use super::change::Change;
 use super::files::SharedFiles;
 use super::layout::Layout;
 use super::servers::MB;
-use super::step::{Action, Drill, Phase, Plan, Step};
-use super::warnings;
+use super::step::{Action, Phase, Plan, Step};
 use crate::cluster::corosync::{self, Member};
 use crate::platform::systemd::{self, Verb, placeholder};
 use crate::platform::{firewall, packages, sbd};
@@ -345,36 +344,6 @@ impl Layout<'_> {
             ));
         }
         steps
-    }
-
-    /// The drill on one of `replicas`. The node that runs the command is not fenced.
-    pub(crate) fn drill(&self, local: &str, replicas: &[String]) -> Option<Step> {
-        let primary = self.primary.node.clone();
-        let replica = replicas
-            .iter()
-            .filter(|node| **node != primary)
-            .min_by_key(|node| *node == local)?
-            .clone();
-        let fences = self.spec.fences_automatically() && replica != local;
-        let fencing = if fences {
-            format!("POWER-CYCLE {replica}, then ")
-        } else {
-            String::new()
-        };
-        let title = format!(
-            "Run a drill: {fencing}switch over to {replica} and back. Writes pause twice for about a second, and applications \
-             that still connect to {primary} directly cannot write in between. --without-drill skips this"
-        );
-        Some(Step::new(
-            title,
-            Phase::Completion,
-            Action::Drill(Drill {
-                primary,
-                replica,
-                fences,
-                advice: warnings::repointing(self),
-            }),
-        ))
     }
 }
 

@@ -44,7 +44,7 @@ fn changes(plan: &Plan) -> Vec<(Phase, &str, &Change)> {
 }
 
 /// Each command as a sorted list of words, with every operation as one word.
-fn commands(script: &str) -> BTreeSet<Vec<String>> {
+pub(super) fn commands(script: &str) -> BTreeSet<Vec<String>> {
     let sorted = |text: &str| Vec::from_iter(BTreeSet::from_iter(text.split_whitespace())).join(" ");
     let script = script
         .replace("\\\n", " ")

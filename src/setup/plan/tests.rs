@@ -29,6 +29,7 @@ pub(super) fn net(last: u8, prefix: u8) -> IpNet {
 
 pub(super) fn spec(count: u8) -> ClusterSpec {
     ClusterSpec {
+        dual_primary: false,
         mode: Mode::Create,
         nodes: (1..=count).map(|id| format!("web{id}")).collect(),
         witness: None,

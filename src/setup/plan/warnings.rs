@@ -26,7 +26,12 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         ),
         _ => Some(format!("{} is already the primary, and stays online.", layout.primary.node)),
     });
-    lines.extend(new_vip("virtual IP", &spec.vips.primary, "follow the primary"));
+    let placement = if spec.dual_primary {
+        "run on one of the writable nodes"
+    } else {
+        "follow the primary"
+    };
+    lines.extend(new_vip("virtual IP", &spec.vips.primary, placement));
     let placement = "run on a healthy replica, or on the primary if there is none";
     lines.extend(new_vip("reader virtual IP", &spec.vips.reader, placement));
     lines.push(access::describe(layout.firewall.as_ref(), layout.server.port));
@@ -85,6 +90,13 @@ fn new_vip(name: &str, vip: &Vip, placement: &str) -> Option<String> {
 
 fn new_cluster(layout: &Layout<'_>) -> Vec<String> {
     let mut lines = vec![tls(layout)];
+    if layout.spec.dual_primary {
+        lines.push(format!(
+            "Both nodes will be writable. If both change the same row at about the same time, an update may be lost without \
+             an error, so a single primary is safer. Scheduled events run only on {}. See docs/dual-primary.md.",
+            layout.primary.node
+        ));
+    }
     if let Some(settings) = layout.primary.settings() {
         lines.extend(repointing(layout));
         lines.extend(tables(settings));
@@ -161,6 +173,11 @@ impl Layout<'_> {
 pub(crate) fn repointing(layout: &Layout<'_>) -> Vec<String> {
     let (primary, vips, port) = (&layout.primary.node, &layout.spec.vips, layout.server.port);
     let mut text = match vips.primary.address() {
+        Some(vip) if layout.spec.dual_primary => format!(
+            "Applications can write to either node, port {port}. {} always leads to a writable one.",
+            vip.addr()
+        ),
+        None if layout.spec.dual_primary => format!("Applications can write to either node, port {port}."),
         Some(vip) => format!("Point applications to {}, port {port}, not to localhost or a single node.", vip.addr()),
         None => "This cluster has no virtual IP. Point applications to a proxy or a DNS name that follows the primary, not to \
                  localhost or a single node: see docs/load-balancing.md."

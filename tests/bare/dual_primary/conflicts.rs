@@ -1,0 +1,105 @@
+//! Write conflicts: how they are shown, and `baton repair --keep`.
+
+use super::*;
+
+pub(super) const ALERT_PROGRAM: &str =
+    "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
+const CUSTOMERS: &str = "USE shop; CREATE TABLE `our customers` (id INT PRIMARY KEY, mail VARCHAR(30) UNIQUE, note TEXT,
+        tag BINARY(3) DEFAULT X'FF2700', seen TIMESTAMP(3) NULL DEFAULT '2026-03-04 05:06:07.891', born DATE DEFAULT '1990-01-02',
+        size ENUM('S', 'L') DEFAULT 'L', weight FLOAT DEFAULT 1.1, price DECIMAL(6, 2) DEFAULT -3.50, extra JSON);
+    CREATE TABLE devices (id BINARY(2) PRIMARY KEY, owner TEXT);
+    INSERT INTO `our customers` (id, note) VALUES (10, 'old'), (11, 'old'), (12, 'old');
+    INSERT INTO devices VALUES (X'FE00', 'old')";
+const ON_N1: &str = r"USE shop; BEGIN; INSERT INTO `our customers` (id, note) VALUES (1, 'ann-on-n1'), (20, 'unaffected'); COMMIT;
+    UPDATE `our customers` SET note = 'later on n1' WHERE id = 1;
+    INSERT INTO `our customers` (id, mail) VALUES (2, 'same@example.org');
+    DELETE FROM `our customers` WHERE id IN (10, 12);
+    UPDATE `our customers` SET note = 'updated on n1' WHERE id = 11;
+    DELETE FROM devices";
+const ON_N2: &str = r#"USE shop; INSERT INTO `our customers` (id, note, extra) VALUES (1, 'bob-on-n2''s \\ \n', '{"a": 1}');
+    INSERT INTO `our customers` (id, mail) VALUES (3, 'SAME@example.org'), (21, 'unaffected');
+    UPDATE `our customers` SET note = 'updated on n2' WHERE id = 10;
+    DELETE FROM `our customers` WHERE id IN (11, 12);
+    UPDATE devices SET owner = 'n2'"#;
+/// Row 20 and 21 were in transactions that had a conflict.
+const EXPECTED: &str = "1\tNULL\tbob-on-n2's \\\\ \\n\n3\tSAME@example.org\tNULL\n10\tNULL\tupdated on n2\n\
+                        20\tNULL\tunaffected\n21\tunaffected\tNULL\nFE00\tn2\n";
+
+/// Each node makes its changes before it sees those of the other one.
+fn write_concurrently(nodes: &Nodes, statements: [&str; 2]) {
+    BOTH.iter()
+        .for_each(|node| drop(nodes.sql(node, "STOP REPLICA SQL_THREAD")));
+    for (node, statements) in BOTH.into_iter().zip(statements) {
+        nodes.sql(node, statements);
+    }
+    BOTH.iter()
+        .for_each(|node| drop(nodes.sql(node, "START REPLICA SQL_THREAD")));
+}
+
+pub(super) fn resolve_in_favour_of_n2(nodes: &Nodes) {
+    nodes.sql("n1", CUSTOMERS);
+    await_equal(nodes, "devices");
+    write_concurrently(nodes, [ON_N1, ON_N2]);
+    for node in BOTH {
+        await_status(nodes, node, &format!("\"  {node}: id=1, mail=NULL"));
+    }
+    let status = nodes.sh("n1", "baton status").expect(1).stdout;
+    for part in [
+        "error 1062",
+        "shop.our customers where `id`=1",
+        "ann-on-n1",
+        "bob-on-n2",
+        "baton repair --keep n2",
+    ] {
+        assert!(status.contains(part), "{part}: {status}");
+    }
+    nodes.until(
+        "n1",
+        "{ cat /root/alerts; ssh n2 cat /root/alerts; } | grep 'Write conflict' | grep ann-on-n1",
+    );
+    support::eventually("the conflict at /cluster", PATIENCE, || {
+        get(nodes, "n1", "cluster").contains("conflict").then_some(())
+    });
+    let public = ["cluster", "metrics", ""].map(|route| get(nodes, "n1", route)).concat();
+    assert!(!public.contains("ann-on-n1"), "{public}");
+    nodes.sh("n1", "baton repair n1 --yes").expect(1);
+
+    let told = nodes.type_there("baton repair --keep n2 --yes");
+    assert!(told.contains("These rows now have the version of n2"), "{told}");
+    await_equal(nodes, "`our customers`");
+    await_equal(nodes, "devices");
+    let query = "SELECT id, mail, note FROM shop.`our customers` ORDER BY id; SELECT HEX(id), owner FROM shop.devices";
+    assert_eq!(BOTH.map(|node| nodes.sql(node, query)), [EXPECTED; 2]);
+    let unchanged = "SELECT DISTINCT HEX(tag), seen, born, size, weight, price FROM shop.`our customers`";
+    assert_eq!(
+        nodes.sql("n1", unchanged),
+        "FF2700\t2026-03-04 05:06:07.891\t1990-01-02\tL\t1.1\t-3.50\n"
+    );
+    nodes
+        .sh("n1", "grep 'later on n1' /var/lib/baton/db/replaced-rows.sql")
+        .expect(0);
+}
+
+/// Replacing a row would fire the trigger.
+pub(super) fn rebuild_where_repair_is_impossible(nodes: &Nodes) {
+    nodes.sql(
+        "n1",
+        "CREATE TRIGGER shop.audit AFTER INSERT ON shop.orders FOR EACH ROW INSERT INTO shop.log VALUES (@@server_id);
+        CREATE TABLE shop.marker (id INT PRIMARY KEY)",
+    );
+    await_equal(nodes, "marker");
+    write_concurrently(nodes, ["INSERT INTO shop.orders VALUES (1)"; 2]);
+    await_status(nodes, "n1", "write conflict");
+    let refusal = words(&nodes.sh("n1", "baton repair --keep n1 --yes").expect(2).stdout);
+    assert!(
+        refusal.contains("a trigger would change more") && refusal.contains("baton rebuild n2"),
+        "{refusal}"
+    );
+    nodes.type_there("baton rebuild n2 --yes");
+    nodes.until("n1", "baton status");
+    for (node, id) in [("n1", 2), ("n2", 3)] {
+        nodes.sql(node, &format!("INSERT INTO shop.orders VALUES ({id})"));
+    }
+    await_equal(nodes, "log");
+    assert_eq!(nodes.sql("n2", "SELECT COUNT(*) FROM shop.log"), "3\n");
+}
