@@ -2,14 +2,14 @@
 # The systems that are compared. Each is a lab of its own, made from the nodes of `vagrant/lab bare`.
 
 # The third byte of each lab's subnet.
-declare -A subnets=([standalone]=1 [binlog]=2 [pair]=3 [galera]=4 [baton]=5 [serial]=6 [plain]=7)
+declare -A subnets=([standalone]=1 [binlog]=2 [pair]=3 [galera]=4 [baton]=5 [serial]=6 [plain]=7 [dual]=8)
 
 durable=('log_bin = binlog' 'sync_binlog = 1' 'innodb_flush_log_at_trx_commit = 1')
 
 # SYSTEM NODE. The node `service` is where clients connect.
 address() {
     case $1-$2 in
-        baton-service | serial-service) echo "10.97.${subnets[$1]}.100" ;;
+        baton-service | serial-service | dual-service) echo "10.97.${subnets[$1]}.100" ;;
         *-service) address "$1" n1 ;;
         *) echo "10.97.${subnets[$1]}.1${2#n}" ;;
     esac
@@ -122,7 +122,8 @@ start_galera() {
 
 # SYSTEM SETTING...: `baton setup` on two servers that have these settings.
 set_up_cluster() {
-    local node name=baton-bench-$1
+    local node name=baton-bench-$1 topology=
+    [[ $1 != dual ]] || topology=--dual-primary
     start_nodes "$1" 2
     for node in n1 n2; do
         configure "$1" "$node" "${@:2}"
@@ -130,7 +131,7 @@ set_up_cluster() {
     restart "$1" n1
     create_tables "$1"
     on "$1" n1 'install /dev/stdin /usr/sbin/baton' <stage/usr/sbin/baton
-    on "$1" n1 "baton setup n1 n2 --address $(address "$1" service)/24 --client 10.97.${subnets[$1]}.1 --without-drill --yes \
+    on "$1" n1 "baton setup n1 n2 $topology --address $(address "$1" service)/24 --client 10.97.${subnets[$1]}.1 --without-drill --yes \
         --fence 'fence_baton backend=docker pcmk_host_map=n1:$name-n1;n2:$name-n2'" </dev/null >/dev/null
 }
 
@@ -145,7 +146,7 @@ start_serial() {
 
 # SYSTEM true|false. The monitors of a waiting cluster must not take CPU time from the system that is measured.
 set_maintenance() {
-    [[ $1 == baton || $1 == serial ]] || return 0
+    [[ $1 == baton || $1 == serial || $1 == dual ]] || return 0
     on "$1" n1 "crm_attribute --name maintenance-mode --update $2; crm_resource --wait" </dev/null
 }
 
