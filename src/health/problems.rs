@@ -187,12 +187,18 @@ fn other_resources(context: &ClusterContext, status: &Status) -> Vec<Problem> {
     for failure in &status.failures {
         let (id, node) = (&failure.resource, &failure.node);
         if *id != context.resource.id {
-            let text = format!("{id}: {} failed: {}", failure.operation, failure.reason);
-            let next = format!("crm_resource --cleanup --resource {id} --node {node}");
-            let kind = match resources.iter().find(|resource| resource.id == *id) {
-                Some(resource) if resource.agent.starts_with("stonith:") => ProblemKind::FenceDevice,
-                _ => ProblemKind::Other,
-            };
+            let mut text = format!("{id}: {} failed: {}", failure.operation, failure.reason);
+            let mut next = format!("crm_resource --cleanup --resource {id} --node {node}");
+            let mut kind = ProblemKind::Other;
+            if resources
+                .iter()
+                .any(|it| it.id == *id && it.agent.starts_with("stonith:"))
+            {
+                // Pacemaker keeps no exit reason of a fence agent.
+                text += &format!(". Find the cause in the log on {node}, fix it, then let Pacemaker try again:");
+                next = format!("grep 'fence.*stderr' /var/log/pacemaker/pacemaker.log | tail\n{next}");
+                kind = ProblemKind::FenceDevice;
+            }
             found.push(Problem::on(node, text, Some(next)).of_kind(kind));
         }
     }

@@ -175,7 +175,9 @@ pub(super) fn check_other_problems(nodes: &Nodes, inbox: &Inbox<'_>) {
         format!("{device} /run/docker.sock; crm_resource --cleanup --resource fence"),
     );
     let text = inbox.check_problem("n1", &cause, &cure, "Fence device failing");
-    assert!(text.contains("missing.sock"), "{text}");
+    let search = text.split('`').find(|part| part.starts_with("grep ")).expect(&text);
+    let found = nodes.sh("n1", search).stdout + &nodes.sh("n2", search).stdout;
+    assert!(found.contains("missing.sock"), "{found}");
 
     // The data moves to a small file system for a while.
     nodes.sh("n1", "baton standby n1 --yes").expect(0);
