@@ -199,8 +199,8 @@ are not affected. The values "kernel" and "packets" are accepted and mean true.
 <parameter name="provider" required="0">
 <longdesc lang="en">
 How traffic for the address reaches this node: "local" for the local network, "digitalocean" for a DigitalOcean reserved
-IPv4 or IPv6 address, or "hetzner" for a Hetzner Cloud floating IP. With a cloud provider, start looks up the current
-assignment and assigns the address to this server. It succeeds when the API reports the new assignment, not when it
+IPv4 or IPv6 address, "hetzner" for a Hetzner Cloud floating IP, or "aws" for an IPv4 address in Amazon EC2. With a cloud
+provider, start looks up the current assignment and assigns the address to this server. It succeeds when the API reports the new assignment, not when it
 accepts the request. Stop does not unassign the address; the next start moves it. Give start and monitor longer
 timeouts, such as 90s and 20s.
 
@@ -212,24 +212,40 @@ reserved_ip:read, reserved_ip:update, droplet:read and actions:read.
 hetzner: the address is added to nic, or by default to the interface of the default route. The metadata service does not
 report where an address is routed, and only a monitor with check level 10 queries the API. Configure such a monitor in
 addition to the normal one, for example every five minutes.
+
+aws: with route_table, the address is an entry in those tables. Otherwise a private address is a secondary address of
+the primary network interface, and a public one is an Elastic IP. The first two are added to nic, or by default to the
+interface of the default route. Recurring monitors query the metadata service, which does not report routes: with
+route_table, configure a monitor with check level 10 as for hetzner.
 </longdesc>
-<shortdesc lang="en">Network provider: local, digitalocean or hetzner</shortdesc>
+<shortdesc lang="en">Network provider: local, digitalocean, hetzner or aws</shortdesc>
 <content type="string" default="local" />
 </parameter>
 
 <parameter name="token_file" required="0" reloadable="1">
 <longdesc lang="en">
 File that contains the token for the cloud provider's API. It must be owned by root and have mode 0600. The token is
-never logged, and is sent only over TLS.
+never logged, and is sent only over TLS. With aws, the file is optional and contains an access key; the default is the
+instance role.
 </longdesc>
 <shortdesc lang="en">API token file</shortdesc>
+<content type="string" />
+</parameter>
+
+<parameter name="route_table" required="0">
+<longdesc lang="en">
+With provider aws: the IDs of the VPC route tables that lead the address to this instance, separated by commas. This
+works across availability zones. The address must be outside the VPC's networks, and the source/destination check of the
+instances must be off. A missing route is created.
+</longdesc>
+<shortdesc lang="en">EC2 route tables</shortdesc>
 <content type="string" />
 </parameter>
 
 <parameter name="server_id" required="0" reloadable="1">
 <longdesc lang="en">
 This node's numeric server ID at the cloud provider. Default: read from the metadata service. The value differs between
-nodes, so set it with one rule per node.
+nodes, so set it with one rule per node. Not supported with aws.
 </longdesc>
 <shortdesc lang="en">Cloud server ID</shortdesc>
 <content type="integer" />

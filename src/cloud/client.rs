@@ -6,10 +6,9 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::{Action, Answer, Failure, Machine, Power, text};
+use super::{Action, Answer, Failure, Machine, Power, text, token};
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
-use crate::sys::files;
 use crate::sys::http::{Method, Request, Response, Server};
 use crate::sys::tls::Trust;
 
@@ -24,6 +23,8 @@ pub(super) struct Conventions {
     pub(super) message: &'static str,
     /// Whether a refusal with status 422 passes by itself, as another order to the same machine does.
     pub(super) passes: fn(&Refusal) -> bool,
+    /// What a token needs for a request to this path.
+    pub(super) permission: fn(Method, &str) -> &'static str,
     /// What an action's status is called while it runs, and once it has succeeded.
     pub(super) running: &'static str,
     pub(super) done: &'static str,
@@ -69,6 +70,10 @@ pub(crate) struct Access<'a> {
     pub(crate) token: Option<&'a str>,
     pub(crate) url: Option<&'a str>,
     pub(crate) authorities: Option<&'a Path>,
+    pub(crate) metadata_url: Option<&'a str>,
+    /// Default: this machine's.
+    pub(crate) region: Option<&'a str>,
+    pub(crate) route_tables: &'a [String],
 }
 
 /// No account has so many of anything; a list that never ends does not hold us.
@@ -76,35 +81,21 @@ const MOST_PAGES: u32 = 100;
 /// Clouds count requests by the hour; more than that is nonsense.
 const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 
-pub(crate) struct Client {
+pub(super) struct Client {
     conventions: &'static Conventions,
-    pub(crate) server: Server,
+    pub(super) server: Server,
     authorization: String,
 }
 
 impl Client {
     pub(super) fn with_token(conventions: &'static Conventions, access: &Access<'_>) -> Result<Client> {
-        let token = match (access.token_file, access.token) {
-            (Some(file), _) => files::read_secret("token_file", file)?,
-            (None, Some(token)) => token.to_owned(),
-            (None, None) => {
-                let allowed = format!("must name a file that contains an API token for {}", conventions.name);
-                return Err(Error::parameter("token_file", "", allowed));
-            }
+        let Some(token) = token::load(access, token::bearer)? else {
+            let allowed = format!("must name a file that contains an API token for {}", conventions.name);
+            return Err(Error::parameter("token_file", "", allowed));
         };
-        let trust = Trust {
-            ca: access.authorities.map(Path::to_owned),
-            ..Trust::default()
-        };
-        let url = access.url.unwrap_or(conventions.url);
-        let server = Server::at("api_url", url, &trust)?;
-        if !server.is_private() {
-            let allowed = "must begin with https://, because plain HTTP would expose the token";
-            return Err(Error::parameter("api_url", url, allowed));
-        }
         Ok(Client {
             conventions,
-            server,
+            server: server(access, conventions.url)?,
             authorization: format!("Bearer {token}"),
         })
     }
@@ -124,8 +115,17 @@ impl Client {
         Ok(ordered.action)
     }
 
+    /// Tests the permission to post to `target`, with a request that is invalid and therefore changes nothing. These APIs have no
+    /// dry run.
+    pub(super) fn check_permission(&self, target: &str, deadline: Deadline) -> Answer<()> {
+        match self.order(target, &serde_json::json!({}), deadline) {
+            Err(failure @ Failure::Final(Error::NoPermission { .. })) => Err(failure),
+            _ => Ok(()),
+        }
+    }
+
     /// Whether an action has succeeded; not yet is none. What is known to have ended is not asked for again.
-    pub(crate) fn progress(&self, action: &mut Action, deadline: Deadline) -> Answer<Option<()>> {
+    pub(super) fn progress(&self, action: &mut Action, deadline: Deadline) -> Answer<Option<()>> {
         #[derive(Deserialize)]
         struct Looked {
             action: Action,
@@ -155,12 +155,11 @@ impl Client {
         self.get(target, deadline).map(|Listed { actions }| actions)
     }
 
-    /// The first of them that runs and is of one of these kinds.
-    pub(super) fn running(&self, target: &str, kinds: &[&str], deadline: Deadline) -> Answer<Option<Action>> {
-        let mut actions = self.actions(target, deadline)?.into_iter();
+    /// The first of these actions that runs and is of one of these kinds.
+    pub(super) fn running(&self, actions: Vec<Action>, kinds: &[&str]) -> Option<Action> {
         let is_meant =
             |action: &Action| action.status == self.conventions.running && kinds.contains(&action.kind.as_str());
-        Ok(actions.find(is_meant))
+        actions.into_iter().find(is_meant)
     }
 
     fn ask<T: DeserializeOwned>(
@@ -184,7 +183,7 @@ impl Client {
         if (200..300).contains(&response.status) {
             return response.json(&asked).map_err(passing);
         }
-        Err(self.failure(&asked, &response))
+        Err(self.failure(&asked, (self.conventions.permission)(method, target), &response))
     }
 
     fn refusal(&self, body: &[u8]) -> Option<Refusal> {
@@ -197,7 +196,7 @@ impl Client {
     }
 
     /// What a refusal means.
-    fn failure(&self, asked: &str, response: &Response) -> Failure {
+    fn failure(&self, asked: &str, permission: &str, response: &Response) -> Failure {
         let refusal = self.refusal(&response.body);
         let said = match &refusal {
             Some(Refusal { code, message }) => format!("status {}, {code}: {message}", response.status),
@@ -210,7 +209,9 @@ impl Client {
         match response.status {
             401 | 403 => Failure::Final(Error::NoPermission {
                 what: asked.to_owned(),
-                hint: format!("{said}; check that the token in token_file is valid and has the required permissions"),
+                hint: format!(
+                    "it needs {permission}; check that the token in token_file has that, and is valid ({said})"
+                ),
             }),
             404 => Failure::Missing(error),
             429 => Failure::Later(wait(response), error),
@@ -221,6 +222,38 @@ impl Client {
     }
 }
 
+/// The API's server: the configured one, or else `default_url`.
+pub(super) fn server(access: &Access<'_>, default_url: &str) -> Result<Server> {
+    let trust = Trust {
+        ca: access.authorities.map(Path::to_owned),
+        ..Trust::default()
+    };
+    let url = access.url.unwrap_or(default_url);
+    let server = Server::at("api_url", url, &trust)?;
+    if !server.is_private() {
+        let allowed = "must begin with https://, because plain HTTP would expose the token";
+        return Err(Error::parameter("api_url", url, allowed));
+    }
+    Ok(server)
+}
+
+/// The query for one page of machines. 50 is the largest page at Hetzner.
+pub(super) fn page_query(page: u32, name: Option<&str>) -> String {
+    let filter = name.map(|name| format!("&name={name}")).unwrap_or_default();
+    format!("page={page}&per_page=50{filter}")
+}
+
+/// Refuses an address whose region or zone differs from the machine's. The API's documents need not have either.
+pub(super) fn require_same(area: &str, address: &serde_json::Value, machine: &serde_json::Value) -> Answer<()> {
+    match (address.as_str(), machine.as_str()) {
+        (Some(address), Some(machine)) if address != machine => Err(Failure::Final(Error::State(format!(
+            "the address is in the {area} {address}, but this server is in {machine}: use one {area} for the address and all \
+             database nodes"
+        )))),
+        _ => Ok(()),
+    }
+}
+
 /// A whole list. `page` gets one of its pages by number, and says whether there is another.
 pub(super) fn pages<T>(mut page: impl FnMut(u32) -> Answer<(Vec<T>, bool)>) -> Answer<Vec<T>> {
     let mut all = Vec::new();
@@ -228,10 +261,13 @@ pub(super) fn pages<T>(mut page: impl FnMut(u32) -> Answer<(Vec<T>, bool)>) -> A
         let (found, more) = page(number)?;
         all.extend(found);
         if !more {
-            break;
+            return Ok(all);
         }
     }
-    Ok(all)
+    // Part of a list could hide the second machine with a name.
+    Err(Failure::Final(Error::State(format!(
+        "the cloud's list has more than {MOST_PAGES} pages"
+    ))))
 }
 
 /// An id for the JSON of a cloud that counts its machines.

@@ -8,14 +8,15 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::client::{Client, Conventions, Refusal, Shown, number};
+use super::client::{Client, Conventions, Refusal, Shown, number, page_query, pages, require_same};
 use super::{
     Access, Action, AddressPlacement, Answer, Cloud, CloudApi, Failure, Machine, Metadata, Owner, Power, text,
 };
 use crate::error::Result;
 use crate::sys::deadline::Deadline;
+use crate::sys::http::{Method, Server};
 
 pub(super) const CLOUD: &dyn Cloud = &DigitalOcean;
 
@@ -25,6 +26,7 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     code: "/id",
     message: "/message",
     passes,
+    permission,
     running: "in-progress",
     done: "completed",
 };
@@ -38,6 +40,8 @@ const POWER_LOSS_ACTIONS: [&str; 7] = [
     "rebuild",
     "restore",
 ];
+
+const ACTIONS_PER_PAGE: u64 = 50;
 
 struct DigitalOcean;
 
@@ -57,20 +61,26 @@ fn address(ip: IpAddr) -> String {
 }
 
 impl CloudApi for Api {
-    fn client(&self) -> &Client {
-        &self.0
+    fn server(&self) -> &Server {
+        &self.0.server
     }
 
-    fn page(&self, query: &str, deadline: Deadline) -> Answer<(Vec<Machine>, bool)> {
+    fn progress(&self, action: &mut Action, deadline: Deadline) -> Answer<Option<()>> {
+        self.0.progress(action, deadline)
+    }
+
+    fn machines(&self, name: Option<&str>, deadline: Deadline) -> Answer<Vec<Machine>> {
         #[derive(Deserialize)]
         struct Page {
             droplets: Vec<Shown>,
             #[serde(default)]
-            links: serde_json::Value,
+            links: Value,
         }
-        let Page { droplets, links } = self.0.get(&format!("/droplets?{query}"), deadline)?;
-        let machines = droplets.into_iter().map(|droplet| droplet.machine(power));
-        Ok((machines.collect(), links["pages"]["next"].is_string()))
+        pages(|page| {
+            let Page { droplets, links } = self.0.get(&format!("/droplets?{}", page_query(page, name)), deadline)?;
+            let machines = droplets.into_iter().map(|droplet| droplet.machine(power));
+            Ok((machines.collect(), links["pages"]["next"].is_string()))
+        })
     }
 
     fn machine(&self, id: &str, deadline: Deadline) -> Answer<Machine> {
@@ -92,9 +102,28 @@ impl CloudApi for Api {
         self.0.order(&format!("/droplets/{machine}/actions"), &order, deadline)
     }
 
+    fn check_switch(&self, machine: &str, deadline: Deadline) -> Answer<()> {
+        self.0
+            .check_permission(&format!("/droplets/{machine}/actions"), deadline)
+    }
+
+    /// The list has the droplet's whole history, without a filter and in no specified order, so both of its ends are read.
     fn power_loss(&self, machine: &str, deadline: Deadline) -> Answer<Option<Action>> {
-        let target = format!("/droplets/{machine}/actions");
-        self.0.running(&target, &POWER_LOSS_ACTIONS, deadline)
+        #[derive(Deserialize)]
+        struct Page {
+            actions: Vec<Action>,
+            #[serde(default)]
+            meta: Value,
+        }
+        let target = |page: u64| format!("/droplets/{machine}/actions?per_page={ACTIONS_PER_PAGE}&page={page}");
+        let Page { actions, meta } = self.0.get(&target(1), deadline)?;
+        let last = meta["total"].as_u64().unwrap_or(0).div_ceil(ACTIONS_PER_PAGE);
+        match self.0.running(actions, &POWER_LOSS_ACTIONS) {
+            None if last > 1 => Ok(self
+                .0
+                .running(self.0.actions(&target(last), deadline)?, &POWER_LOSS_ACTIONS)),
+            found => Ok(found),
+        }
     }
 
     fn owner(&self, ip: IpAddr, deadline: Deadline) -> Answer<Owner> {
@@ -133,6 +162,17 @@ impl CloudApi for Api {
     fn assign(&self, ip: IpAddr, machine: &str, deadline: Deadline) -> Answer<Action> {
         let order = json!({ "type": "assign", "droplet_id": number(machine)? });
         self.0.order(&format!("{}/actions", address(ip)), &order, deadline)
+    }
+
+    fn check_assign(&self, ip: IpAddr, machine: &str, deadline: Deadline) -> Answer<()> {
+        let reserved: Value = self.0.get(&address(ip), deadline)?;
+        let droplet: Value = self.0.get(&format!("/droplets/{machine}"), deadline)?;
+        let region = match ip {
+            IpAddr::V4(_) => &reserved["reserved_ip"]["region"]["slug"],
+            IpAddr::V6(_) => &reserved["reserved_ipv6"]["region_slug"],
+        };
+        require_same("region", region, &droplet["droplet"]["region"]["slug"])?;
+        self.0.check_permission(&format!("{}/actions", address(ip)), deadline)
     }
 }
 
@@ -189,7 +229,7 @@ impl Cloud for DigitalOcean {
         CONVENTIONS.name
     }
 
-    fn open(&self, access: &Access<'_>) -> Result<Box<dyn CloudApi>> {
+    fn open(&self, access: &Access<'_>, _: Deadline) -> Result<Box<dyn CloudApi>> {
         Ok(Box::new(Api(Client::with_token(&CONVENTIONS, access)?)))
     }
 
@@ -224,6 +264,16 @@ impl Cloud for DigitalOcean {
         let public = document(metadata, deadline)?.interfaces.public;
         let anchor = public.into_iter().find_map(|interface| interface.anchor_ipv4);
         Ok(anchor.and_then(|anchor| anchor.ip_address.parse().ok()))
+    }
+}
+
+fn permission(method: Method, target: &str) -> &'static str {
+    match (target.starts_with("/reserved_ip"), method) {
+        _ if target.starts_with("/actions") => "the scope actions:read",
+        (true, Method::Get) => "the scope reserved_ip:read",
+        (true, _) => "the scope reserved_ip:update",
+        (false, Method::Get) => "the scope droplet:read",
+        (false, _) => "the scope droplet:update",
     }
 }
 

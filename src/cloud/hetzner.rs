@@ -7,12 +7,13 @@ use std::net::{IpAddr, Ipv6Addr};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::client::{Client, Conventions, Refusal, Shown, number, pages};
+use super::client::{Client, Conventions, Refusal, Shown, number, page_query, pages, require_same};
 use super::{
     Access, Action, AddressPlacement, Answer, Cloud, CloudApi, Failure, Machine, Metadata, Owner, Power, text,
 };
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
+use crate::sys::http::{Method, Server};
 
 pub(super) const CLOUD: &dyn Cloud = &Hetzner;
 
@@ -22,6 +23,7 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     code: "/error/code",
     message: "/error/message",
     passes,
+    permission,
     running: "running",
     done: "success",
 };
@@ -35,6 +37,9 @@ const POWER_LOSS_ACTIONS: [&str; 7] = [
     "delete_server",
     "rebuild_server",
 ];
+
+/// A token may write everywhere in its project, or nowhere. No server has the ID 0.
+const WRITE_PROBE: &str = "/servers/0/actions/poweron";
 
 struct Hetzner;
 
@@ -57,6 +62,8 @@ struct FloatingIp {
     /// An IPv4 address, or an IPv6 network such as `2001:db8::/64`.
     ip: String,
     server: Option<u64>,
+    #[serde(default)]
+    home_location: serde_json::Value,
 }
 
 impl FloatingIp {
@@ -96,20 +103,26 @@ impl Api {
 }
 
 impl CloudApi for Api {
-    fn client(&self) -> &Client {
-        &self.0
+    fn server(&self) -> &Server {
+        &self.0.server
     }
 
-    fn page(&self, query: &str, deadline: Deadline) -> Answer<(Vec<Machine>, bool)> {
+    fn progress(&self, action: &mut Action, deadline: Deadline) -> Answer<Option<()>> {
+        self.0.progress(action, deadline)
+    }
+
+    fn machines(&self, name: Option<&str>, deadline: Deadline) -> Answer<Vec<Machine>> {
         #[derive(Deserialize)]
         struct Page {
             servers: Vec<Shown>,
             #[serde(default)]
             meta: serde_json::Value,
         }
-        let Page { servers, meta } = self.0.get(&format!("/servers?{query}"), deadline)?;
-        let machines = servers.into_iter().map(|server| server.machine(power));
-        Ok((machines.collect(), has_next(&meta)))
+        pages(|page| {
+            let Page { servers, meta } = self.0.get(&format!("/servers?{}", page_query(page, name)), deadline)?;
+            let machines = servers.into_iter().map(|server| server.machine(power));
+            Ok((machines.collect(), has_next(&meta)))
+        })
     }
 
     fn machine(&self, id: &str, deadline: Deadline) -> Answer<Machine> {
@@ -130,9 +143,13 @@ impl CloudApi for Api {
             .order(&format!("/servers/{machine}/actions/{order}"), &json!({}), deadline)
     }
 
+    fn check_switch(&self, _: &str, deadline: Deadline) -> Answer<()> {
+        self.0.check_permission(WRITE_PROBE, deadline)
+    }
+
     fn power_loss(&self, machine: &str, deadline: Deadline) -> Answer<Option<Action>> {
         let target = format!("/servers/{machine}/actions?status=running");
-        self.0.running(&target, &POWER_LOSS_ACTIONS, deadline)
+        Ok(self.0.running(self.0.actions(&target, deadline)?, &POWER_LOSS_ACTIONS))
     }
 
     fn owner(&self, ip: IpAddr, deadline: Deadline) -> Answer<Owner> {
@@ -154,6 +171,17 @@ impl CloudApi for Api {
         self.0
             .order(&format!("/floating_ips/{id}/actions/assign"), &order, deadline)
     }
+
+    fn check_assign(&self, ip: IpAddr, machine: &str, deadline: Deadline) -> Answer<()> {
+        let home = self.floating_ip(ip, deadline)?.home_location;
+        let found: serde_json::Value = self.0.get(&format!("/servers/{machine}"), deadline)?;
+        require_same(
+            "network zone",
+            &home["network_zone"],
+            &found["server"]["location"]["network_zone"],
+        )?;
+        self.0.check_permission(WRITE_PROBE, deadline)
+    }
 }
 
 impl Cloud for Hetzner {
@@ -161,7 +189,7 @@ impl Cloud for Hetzner {
         CONVENTIONS.name
     }
 
-    fn open(&self, access: &Access<'_>) -> Result<Box<dyn CloudApi>> {
+    fn open(&self, access: &Access<'_>, _: Deadline) -> Result<Box<dyn CloudApi>> {
         Ok(Box::new(Api(Client::with_token(&CONVENTIONS, access)?)))
     }
 
@@ -171,6 +199,13 @@ impl Cloud for Hetzner {
 
     fn placement(&self, _: IpAddr) -> AddressPlacement {
         AddressPlacement::Interface
+    }
+}
+
+fn permission(method: Method, _: &str) -> &'static str {
+    match method {
+        Method::Get => "the permission Read",
+        _ => "the permission Read & Write",
     }
 }
 

@@ -24,9 +24,13 @@ impl Metadata {
     }
 
     pub(super) fn get(&self, target: &str, deadline: Deadline) -> Answer<Response> {
+        self.send(&Request::new(Method::Get, target), deadline)
+    }
+
+    pub(super) fn send(&self, request: &Request<'_>, deadline: Deadline) -> Answer<Response> {
         let passing = |error| Failure::Later(Duration::ZERO, error);
-        let request = Request::new(Method::Get, target);
-        let response = self.server.send(&request, deadline).map_err(passing)?;
+        let response = self.server.send(request, deadline).map_err(passing)?;
+        let target = request.target;
         match response.status {
             200 => Ok(response),
             404 => Err(Failure::Missing(self.unexpected(target, &response))),
@@ -47,7 +51,7 @@ impl Metadata {
 
     fn unexpected(&self, target: &str, response: &Response) -> Error {
         Error::Unexpected {
-            from: format!("the metadata service at {} for GET {target}", self.server.name()),
+            from: format!("the metadata service at {} for {target}", self.server.name()),
             got: format!("status {}: {}", response.status, response.excerpt()),
         }
     }

@@ -1,11 +1,13 @@
 //! The clouds: power of their machines, and addresses that they route to one machine at a time.
 //!
-//! A cloud is one file, and one name here. It says how a request is let in, what its own words mean, and where a machine asks
+//! A cloud is one module, and one name here. It says how a request is let in, what its own words mean, and where a machine asks
 //! about itself. What is proven with that is a matter of `fence_baton`, and what a node does with an address of
 //! `ocf:baton:floating-ip`: nothing here knows either.
 
+mod account;
 mod client;
 mod metadata;
+mod token;
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -14,7 +16,9 @@ use serde::{Deserialize, Deserializer};
 
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
-pub(crate) use client::{Access, Client};
+use crate::sys::http::Server;
+pub(crate) use account::{Account, Token};
+pub(crate) use client::Access;
 pub(crate) use metadata::Metadata;
 
 /// One exchange takes no longer, so that one that hangs leaves time for another.
@@ -34,11 +38,43 @@ macro_rules! clouds {
 clouds! {
     digitalocean
     hetzner
+    aws
 }
 
 pub(crate) fn find(name: &str) -> Option<&'static dyn Cloud> {
     let found = NAMES.iter().zip(CLOUDS).find(|(known, _)| **known == name);
     found.map(|(_, cloud)| *cloud)
+}
+
+/// The cloud of a virtual IP with these parameters.
+pub(crate) fn select(provider: &str, route_tables: &[String]) -> Result<&'static dyn Cloud> {
+    let unknown = || Error::parameter("provider", provider, format!("must be one of: {}", NAMES.join(", ")));
+    let cloud = find(provider).ok_or_else(unknown)?;
+    if route_tables.is_empty() {
+        return Ok(cloud);
+    }
+    let invalid = |allowed| Error::parameter("route_table", &route_tables.join(","), allowed);
+    let is_id = |id: &String| {
+        let digits = id.strip_prefix("rtb-").unwrap_or_default();
+        !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
+    };
+    let cloud = cloud
+        .with_route_tables()
+        .ok_or_else(|| invalid("must not be set: only the provider aws has route tables"))?;
+    if !route_tables.iter().all(is_id) {
+        return Err(invalid(
+            "must be route table IDs such as rtb-0123456789abcdef0, separated by commas",
+        ));
+    }
+    Ok(cloud)
+}
+
+/// The IDs in the value of `route_table`.
+pub(crate) fn route_tables(list: &str) -> Vec<String> {
+    list.split([',', ' '])
+        .filter(|id| !id.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// What can be known without a right at the API. Each method is one exchange, or none.
@@ -50,7 +86,31 @@ pub(crate) trait Cloud: Sync {
     ///
     /// # Errors
     /// [`Error::Parameter`] and [`Error::NoPermission`], naming `token_file`, `api_url` or `ssl_cacert`.
-    fn open(&self, access: &Access<'_>) -> Result<Box<dyn CloudApi>>;
+    fn open(&self, access: &Access<'_>, deadline: Deadline) -> Result<Box<dyn CloudApi>>;
+
+    /// False if a machine can get credentials from its metadata service.
+    fn needs_token(&self) -> bool {
+        true
+    }
+
+    /// The credentials in a token file, without anything else that it contains.
+    fn normalize_token(&self, text: &str) -> token::Parsed<String> {
+        token::bearer(text)
+    }
+
+    /// This cloud for addresses that are entries in route tables, if it has those.
+    fn with_route_tables(&self) -> Option<&'static dyn Cloud> {
+        None
+    }
+
+    fn supports_ipv6(&self) -> bool {
+        true
+    }
+
+    /// Whether the API may return an earlier state after it has returned a later one.
+    fn has_stale_reads(&self) -> bool {
+        false
+    }
 
     /// Whether a plug is a machine's id: every other one is a name. Most clouds count their machines.
     fn is_id(&self, plug: &str) -> bool {
@@ -81,25 +141,26 @@ pub(crate) trait Cloud: Sync {
 
 /// An API that lets us in. Each method is one exchange: no pause, no retry, no waiting for an effect.
 pub(crate) trait CloudApi {
-    fn client(&self) -> &Client;
+    fn server(&self) -> &Server;
 
-    /// Some of the machines, and whether there are more.
-    fn page(&self, query: &str, deadline: Deadline) -> Answer<(Vec<Machine>, bool)>;
+    /// Whether an action has succeeded; none while it runs.
+    fn progress(&self, action: &mut Action, deadline: Deadline) -> Answer<Option<()>>;
 
     fn machine(&self, id: &str, deadline: Deadline) -> Answer<Machine>;
 
-    fn machines(&self, deadline: Deadline) -> Answer<Vec<Machine>> {
-        client::pages(|page| self.page(&format!("page={page}&per_page=50"), deadline))
-    }
-
-    /// All machines with this name.
-    fn machines_named(&self, name: &str, deadline: Deadline) -> Answer<Vec<Machine>> {
-        self.page(&format!("name={name}"), deadline)
-            .map(|(machines, _)| machines)
-    }
+    /// All machines, or those with this name, from all pages.
+    fn machines(&self, name: Option<&str>, deadline: Deadline) -> Answer<Vec<Machine>>;
 
     /// Orders power on, or off without asking the operating system.
     fn switch(&self, machine: &str, to: Power, deadline: Deadline) -> Answer<Action>;
+
+    /// During a fencing: whether a machine that was read as off really is. If it is not, this may switch it off.
+    fn confirm_off(&self, _: &Machine, _: Deadline) -> Answer<bool> {
+        Ok(true)
+    }
+
+    /// Fails if [`CloudApi::switch`] would lack a permission. Changes nothing.
+    fn check_switch(&self, machine: &str, deadline: Deadline) -> Answer<()>;
 
     /// An order under way that ends in the machine without power, or without the state it was in.
     fn power_loss(&self, machine: &str, deadline: Deadline) -> Answer<Option<Action>>;
@@ -107,11 +168,26 @@ pub(crate) trait CloudApi {
     /// Whose the address is.
     fn owner(&self, ip: IpAddr, deadline: Deadline) -> Answer<Owner>;
 
+    /// The IDs of everything that an assignment would take the address from.
+    fn holders(&self, ip: IpAddr, deadline: Deadline) -> Answer<Vec<String>> {
+        match self.owner(ip, deadline)? {
+            Owner::Machine(id) => Ok(vec![id]),
+            Owner::Nobody => Ok(Vec::new()),
+            Owner::Moving => Err(Failure::Later(
+                Duration::ZERO,
+                Error::State(format!("{ip} is being reassigned")),
+            )),
+        }
+    }
+
     /// Whether an order for the address is being carried out; none where nobody can say.
     fn is_moving(&self, ip: IpAddr, deadline: Deadline) -> Answer<Option<bool>>;
 
-    /// Orders the address to a machine, whoever has it.
+    /// Orders the address to this machine, whoever has it.
     fn assign(&self, ip: IpAddr, machine: &str, deadline: Deadline) -> Answer<Action>;
+
+    /// Fails if [`CloudApi::assign`] would lack a permission, or cannot work on this machine. Changes nothing.
+    fn check_assign(&self, ip: IpAddr, machine: &str, deadline: Deadline) -> Answer<()>;
 }
 
 /// A machine, in the same words for every cloud.
@@ -154,7 +230,7 @@ pub(crate) enum AddressPlacement {
 }
 
 /// An order was accepted. What it does may take seconds.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub(crate) struct Action {
     #[serde(deserialize_with = "text")]
     pub(crate) id: String,

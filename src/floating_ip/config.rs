@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::params::refuse_unsupported;
 use super::provider::{self, Settings};
+use crate::cloud;
 use crate::error::{Error, Result};
 use crate::ocf::params::{Params, Strictness};
 
@@ -96,7 +97,7 @@ impl Config {
             nodad: params.boolean("nodad")?,
             noprefixroute: params.boolean("noprefixroute")?,
             // It is needed also where a mistyped value of another parameter makes defaults count.
-            cloud: cloud(params.with(Strictness::DefaultForReloadable))?,
+            cloud: cloud(ip, params.with(Strictness::DefaultForReloadable))?,
             silent: false,
             preferred: params.text("preferred_lft").map(preferred).transpose()?.flatten(),
         };
@@ -165,7 +166,7 @@ pub(crate) fn namespace(params: Params<'_>) -> Result<Option<PathBuf>> {
 }
 
 /// The parameters for an address that a cloud routes.
-fn cloud(params: Params<'_>) -> Result<Option<Settings>> {
+fn cloud(ip: IpAddr, params: Params<'_>) -> Result<Option<Settings>> {
     let provider = params.text("provider").unwrap_or(LOCAL);
     if provider == LOCAL {
         return Ok(None);
@@ -175,13 +176,27 @@ fn cloud(params: Params<'_>) -> Result<Option<Settings>> {
         let allowed = format!("must be one of: {LOCAL}, {}", known.join(", "));
         return Err(Error::parameter("provider", provider, allowed));
     }
-    if params.text("token_file").is_none() {
+    let route_tables = cloud::route_tables(params.text("route_table").unwrap_or(""));
+    let cloud = cloud::select(provider, &route_tables)?;
+    if ip.is_ipv6() && !cloud.supports_ipv6() {
+        return Err(Error::parameter(
+            "ip",
+            &ip.to_string(),
+            format!("must be an IPv4 address with {provider}"),
+        ));
+    }
+    if let Some(id) = params.text("server_id").filter(|_| provider == "aws") {
+        let allowed = format!("must not be set with {provider}: the ID always comes from the metadata service");
+        return Err(Error::parameter("server_id", id, allowed));
+    }
+    if params.text("token_file").is_none() && cloud.needs_token() {
         let allowed = format!("must name a file that contains an API token for {provider}, readable by root only");
         return Err(Error::parameter("token_file", "", allowed));
     }
     Ok(Some(Settings {
         provider: provider.to_owned(),
         token_file: params.text("token_file").map(PathBuf::from),
+        route_tables,
         server_id: params.integer("server_id")?,
         api_url: params.text("api_url").map(str::to_owned),
         metadata_url: params.text("metadata_url").map(str::to_owned),

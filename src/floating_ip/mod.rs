@@ -35,6 +35,7 @@ use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use crate::sys::netlink::Netlink;
 use config::Config;
 use decide::Placement;
+pub(crate) use routed::default_interface;
 
 /// The addresses of this machine in the family of `like`, each with the length of its network.
 ///

@@ -24,6 +24,7 @@ pub(crate) const PARAMS: &[Param] = &[
     Param::new("reset_connections", Kind::BooleanOr(&["kernel", "packets"]), "true"),
     Param::new("provider", Kind::Text, "local").restarts(),
     Param::new("token_file", Kind::Path, ""),
+    Param::new("route_table", Kind::Text, "").restarts(),
     Param::new("server_id", Kind::Integer, ""),
     Param::new("api_url", Kind::Text, ""),
     Param::new("metadata_url", Kind::Text, ""),

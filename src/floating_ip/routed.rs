@@ -32,7 +32,8 @@ fn on_this_machine(config: &Config, placement: AddressPlacement) -> Result<Confi
     Ok(local)
 }
 
-fn default_interface(ip: IpAddr) -> Result<Option<String>> {
+/// The interface of the default route in the family of `ip`.
+pub(crate) fn default_interface(ip: IpAddr) -> Result<Option<String>> {
     let mut netlink = Netlink::open()?;
     let Some(index) = route::default_link(&mut netlink, ip)? else {
         return Ok(None);

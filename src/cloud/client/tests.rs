@@ -60,23 +60,23 @@ fn every_refusal_is_final_or_passes_or_says_that_nothing_is_there() {
     ];
     for cloud in clouds {
         for (status, body, expected) in table {
-            let failure = client(cloud).failure("x", &response(status, &[], body));
+            let failure = client(cloud).failure("x", "", &response(status, &[], body));
             assert_eq!(word(&failure), expected, "{} {status} {body}", cloud.name);
         }
     }
-    let pending = client(clouds[0]).failure("x", &response(422, &[], PENDING));
+    let pending = client(clouds[0]).failure("x", "", &response(422, &[], PENDING));
     assert_eq!(word(&pending), "later");
     assert!(Error::from(pending).to_string().contains("pending event"));
-    let locked = client(clouds[1]).failure("x", &response(422, &[], LOCKED));
+    let locked = client(clouds[1]).failure("x", "", &response(422, &[], LOCKED));
     assert_eq!(word(&locked), "later");
 }
 
 #[test]
 fn a_token_that_is_refused_is_a_matter_of_permission() {
-    let failure = client(&digitalocean::CONVENTIONS).failure("asking", &response(401, &[], ""));
+    let failure = client(&digitalocean::CONVENTIONS).failure("asking", "the scope x", &response(401, &[], ""));
     let error = Error::from(failure);
     assert!(
-        matches!(error, Error::NoPermission { .. }) && error.to_string().contains("token_file"),
+        matches!(error, Error::NoPermission { .. }) && error.to_string().contains("needs the scope x"),
         "{error}"
     );
 }
@@ -100,10 +100,9 @@ fn a_token_never_goes_over_an_open_line() {
     std::fs::set_permissions(&token, std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
     let open = |url| {
         let access = Access {
-            token: None,
             token_file: Some(&token),
             url: Some(url),
-            authorities: None,
+            ..Access::default()
         };
         Client::with_token(&hetzner::CONVENTIONS, &access).map(|client| client.authorization)
     };
@@ -118,6 +117,12 @@ fn a_token_never_goes_over_an_open_line() {
             .to_string()
             .contains("token_file")
     );
+}
+
+#[test]
+fn a_list_without_an_end_is_an_error() {
+    assert_eq!(pages(|page| Ok((vec![page], page < 3))).unwrap(), [1, 2, 3]);
+    assert_eq!(word(&pages(|page| Ok((vec![page], true))).unwrap_err()), "final");
 }
 
 #[test]

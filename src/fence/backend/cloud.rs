@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::{Backend, dns_cache};
 use crate::cloud::{self, Access, Action, Answer, Cloud, CloudApi, Failure, Machine, Metadata, Power};
 use crate::error::{Error, Result};
-use crate::fence::options::{FenceOption, Kind, Options, Values};
+use crate::fence::options::{self, FenceOption, Kind, Options, Values};
 use crate::fence::power::{FenceDevice, Listed, State, Status};
 use crate::fence::{journal, secret};
 use crate::sys::deadline::Deadline;
@@ -23,8 +23,8 @@ const OF_OTHERS: [&str; 3] = ["ssl_pin", "ssl_insecure", "ssl_cert"];
 
 pub(super) const BACKEND: Backend = Backend {
     names: cloud::NAMES,
-    about: "cloud servers. A plug is a server ID or name. A plug that consists of digits is always an ID, and a name \
-        that several servers share is rejected. To prevent a fence race, a node that is itself being powered off \
+    about: "cloud servers. A plug is a server ID or name. A plug that has the form of an ID is always an ID, and a \
+        name that several servers share is rejected. With aws, the name is the tag Name, and the stop is forced. To prevent a fence race, a node that is itself being powered off \
         does not fence another node. Raise power_timeout above the default: cloud APIs are slow, and pending actions \
         on the same server run first.",
     options: &[
@@ -32,7 +32,12 @@ pub(super) const BACKEND: Backend = Backend {
             "token_file",
             Kind::Text("path"),
             "File that contains the API token, mode 0600, owned by root; default: password, password_file or \
-             password_script (clouds)",
+             password_script. For aws, a file with an access key; default: the instance role (clouds)",
+        ),
+        FenceOption::new(
+            "region",
+            Kind::Text("name"),
+            "Region of the instances; default: this node's region (aws)",
         ),
         FenceOption::new(
             "api_url",
@@ -59,6 +64,8 @@ struct Machines {
     cloud: &'static dyn Cloud,
     api: Box<dyn CloudApi>,
     metadata: Metadata,
+    /// The action is off or reboot, so it may send stop requests.
+    is_fencing: bool,
     /// The cloud wants to be left alone for so long.
     pause: Option<Deadline>,
     /// By machine: the last order.
@@ -81,11 +88,12 @@ impl Machines {
             .path("state_dir")
             .unwrap_or_default()
             .join(format!("{name}.json"));
-        dns_cache::resolve(&api.client().server, &cache, deadline);
+        dns_cache::resolve(api.server(), &cache, deadline);
         Ok(Machines {
             cloud,
             api,
             metadata: Metadata::at(values.text("metadata_url"))?,
+            is_fencing: matches!(options.action, options::Action::Off | options::Action::Reboot),
             pause: None,
             orders: BTreeMap::new(),
             asked: false,
@@ -136,7 +144,7 @@ impl Machines {
         if self.cloud.is_id(plug) {
             return self.by_id(plug, deadline)?.ok_or_else(|| self.missing(plug));
         }
-        let machines = self.ask(|api| api.machines_named(plug, deadline))?;
+        let machines = self.ask(|api| api.machines(Some(plug), deadline))?;
         let mut found = machines.into_iter().filter(|machine| machine.name == plug);
         match (found.next(), found.next()) {
             (Some(machine), None) => Ok(machine),
@@ -207,7 +215,7 @@ impl Machines {
     /// Why the last order to a machine came to nothing, if it did.
     fn failed_order(&mut self, id: &str, deadline: Deadline) -> Option<Error> {
         let mut action = self.orders.remove(id)?;
-        match self.ask(|api| api.client().progress(&mut action, deadline)) {
+        match self.ask(|api| api.progress(&mut action, deadline)) {
             Err(error @ Error::State(_)) => Some(error),
             // Not known yet, or done: the state will follow.
             Ok(_) | Err(_) => {
@@ -236,7 +244,8 @@ impl FenceDevice for Machines {
         let state = state(&machine)
             .ok_or_else(|| self.unexpected(format!("unknown status \"{}\" for {plug}", machine.status)))?;
         if state == State::Off && !machine.busy {
-            return Ok(Status::Is(State::Off));
+            let is_off = !self.is_fencing || self.ask(|api| api.confirm_off(&machine, deadline))?;
+            return Ok(Status::Is(if is_off { State::Off } else { State::On }));
         }
         if let Some(error) = self.failed_order(&machine.id, deadline) {
             return Ok(Status::OrderFailed(error));
@@ -268,7 +277,7 @@ impl FenceDevice for Machines {
     }
 
     fn list(&mut self, deadline: Deadline) -> Result<Vec<Listed>> {
-        let machines = self.ask(|api| api.machines(deadline))?;
+        let machines = self.ask(|api| api.machines(None, deadline))?;
         self.confusions = confusions(&machines, self.cloud);
         let listed = machines.into_iter().map(|machine| Listed {
             state: state(&machine),
@@ -310,7 +319,7 @@ fn state(machine: &Machine) -> Option<State> {
 fn confusions(machines: &[Machine], cloud: &dyn Cloud) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let names = machines.iter().map(|machine| machine.name.as_str());
-    let several: BTreeSet<&str> = names.filter(|name| !seen.insert(*name)).collect();
+    let several: BTreeSet<&str> = names.filter(|name| !name.is_empty() && !seen.insert(*name)).collect();
     let several = several.into_iter().map(|name| {
         format!("several servers are named {name}, so fencing by that name fails: use the server ID as the plug")
     });
@@ -335,10 +344,15 @@ fn let_in(cloud: &dyn Cloud, values: &Values, deadline: Deadline) -> Result<Box<
         Some(_) => None,
         None => secret::password(values, deadline)?,
     };
-    cloud.open(&Access {
+    let authorities = values.path("ssl_cacert");
+    let access = Access {
         token_file: file.as_deref(),
         token: token.as_deref(),
         url: values.text("api_url"),
-        authorities: values.path("ssl_cacert").as_deref(),
-    })
+        authorities: authorities.as_deref(),
+        metadata_url: values.text("metadata_url"),
+        region: values.text("region"),
+        route_tables: &[],
+    };
+    cloud.open(&access, deadline)
 }

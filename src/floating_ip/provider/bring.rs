@@ -12,7 +12,7 @@ use crate::ocf::log;
 use crate::sys::deadline::Deadline;
 
 pub(crate) fn bring(provider: &Provider, settings: &Settings, ip: IpAddr, deadline: Deadline) -> Result<()> {
-    let api = provider.open(settings)?;
+    let api = provider.open(settings, deadline)?;
     let me = provider.own_id(deadline)?;
     let waiting_for = format!("the assignment of {ip} to server {me}");
     let mut bringing = Bringing {
@@ -62,7 +62,10 @@ impl Bringing<'_> {
         if mine {
             match self.api.is_moving(self.ip, exchange) {
                 Ok(Some(true)) => return Ok(None),
-                Ok(Some(false)) => return Ok(Some(())),
+                Ok(Some(false)) => {
+                    let lags = matches!(self.provider.metadata_says_here(self.ip, exchange), Ok(Some(false)));
+                    return Ok((!lags).then_some(()));
+                }
                 Err(Failure::Later(wait, error)) => return Err(Failure::Later(wait, error)),
                 // Nobody can say: an order of our own comes after all others.
                 Ok(None) | Err(Failure::Missing(_) | Failure::Final(_)) => {}
@@ -83,7 +86,7 @@ impl Bringing<'_> {
     }
 
     fn follow(&mut self, mut action: Action, exchange: Deadline) -> Answer<Option<()>> {
-        let progress = self.api.client().progress(&mut action, exchange);
+        let progress = self.api.progress(&mut action, exchange);
         self.accepted = Some(action);
         match progress {
             Ok(None) => Ok(None),
@@ -102,9 +105,9 @@ impl Bringing<'_> {
 
     fn here(&self, exchange: Deadline) -> Answer<Option<()>> {
         let here = match self.provider.metadata_says_here(self.ip, exchange) {
-            // The metadata service is right about this, and not always there.
-            Ok(Some(true)) => true,
-            Ok(_) | Err(_) => {
+            // The metadata service may lag behind the API, and it is what the first monitor asks.
+            Ok(Some(here)) => here,
+            Ok(None) | Err(_) => {
                 let owner = self.api.owner(self.ip, exchange).map_err(|failure| match failure {
                     Failure::Later(wait, error) => Failure::Later(wait, error),
                     Failure::Missing(error) | Failure::Final(error) => Failure::Later(Duration::ZERO, error),

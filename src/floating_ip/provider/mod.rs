@@ -18,11 +18,15 @@ use crate::sys::deadline::Deadline;
 pub(crate) use crate::cloud::AddressPlacement;
 pub(crate) use bring::bring;
 
+/// They span about four seconds.
+const REREADS: u32 = 4;
+
 /// The parameters that only a cloud needs, as they were written.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Settings {
     pub(crate) provider: String,
     pub(crate) token_file: Option<PathBuf>,
+    pub(crate) route_tables: Vec<String>,
     pub(crate) server_id: Option<u64>,
     pub(crate) api_url: Option<String>,
     pub(crate) metadata_url: Option<String>,
@@ -55,13 +59,17 @@ impl Provider {
             .flatten()
     }
 
-    fn open(&self, settings: &Settings) -> Result<Box<dyn CloudApi>> {
-        self.cloud.open(&Access {
+    fn open(&self, settings: &Settings, deadline: Deadline) -> Result<Box<dyn CloudApi>> {
+        let access = Access {
             token_file: settings.token_file.as_deref(),
             token: None,
             url: settings.api_url.as_deref(),
             authorities: settings.authorities.as_deref(),
-        })
+            metadata_url: settings.metadata_url.as_deref(),
+            region: None,
+            route_tables: &settings.route_tables,
+        };
+        self.cloud.open(&access, deadline)
     }
 
     fn own_id(&self, deadline: Deadline) -> Result<String> {
@@ -80,9 +88,7 @@ pub(crate) fn names() -> &'static [&'static str] {
 /// The cloud that the address belongs to; none for an address of the local network.
 pub(crate) fn open(config: &Config) -> Result<Option<Provider>> {
     let Some(settings) = &config.cloud else { return Ok(None) };
-    let Some(cloud) = cloud::find(&settings.provider) else {
-        return Ok(None);
-    };
+    let cloud = cloud::select(&settings.provider, &settings.route_tables)?;
     let metadata = Metadata::at(settings.metadata_url.as_deref())?;
     Ok(Some(Provider {
         cloud,
@@ -93,22 +99,28 @@ pub(crate) fn open(config: &Config) -> Result<Option<Provider>> {
 
 /// Whether the API says that the address is here.
 pub(crate) fn owned(provider: &Provider, settings: &Settings, ip: IpAddr, deadline: Deadline) -> Result<bool> {
-    let api = provider.open(settings)?;
-    let me = provider.own_id(deadline)?;
+    let api = provider.open(settings, deadline)?;
+    let me = Owner::Machine(provider.own_id(deadline)?);
+    // One stale response must not restart the resource.
+    let mut rereads = if provider.cloud.has_stale_reads() { REREADS } else { 0 };
     let look = |exchange| {
         let owner = match api.owner(ip, exchange) {
             // An address that was given back to the cloud is nobody's.
             Err(Failure::Missing(_)) => Owner::Nobody,
             other => other?,
         };
+        if owner != me && rereads > 0 {
+            rereads -= 1;
+            return Ok(None);
+        }
         Ok((owner != Owner::Moving).then_some(owner))
     };
     let owner = cloud::patiently("the current assignment of the virtual IP", deadline, look)?;
-    Ok(owner == Owner::Machine(me))
+    Ok(owner == me)
 }
 
 /// Whether this node could order the address: the token can be read, and the machine knows its id.
 pub(crate) fn check(provider: &Provider, settings: &Settings, deadline: Deadline) -> Result<()> {
-    provider.open(settings)?;
+    provider.open(settings, deadline)?;
     provider.own_id(deadline).map(drop)
 }

@@ -25,6 +25,7 @@ pub(crate) use answer::Response;
 pub(crate) enum Method {
     Get,
     Post,
+    Put,
     Delete,
 }
 
@@ -33,6 +34,7 @@ impl Method {
         match self {
             Method::Get => "GET",
             Method::Post => "POST",
+            Method::Put => "PUT",
             Method::Delete => "DELETE",
         }
     }
@@ -45,7 +47,7 @@ pub(crate) struct Request<'a> {
     /// Path and query, appended to the path of the server's URL.
     pub(crate) target: &'a str,
     pub(crate) headers: &'a [(&'a str, &'a str)],
-    /// JSON.
+    /// JSON, unless `headers` has a `Content-Type`.
     pub(crate) body: Option<&'a [u8]>,
 }
 
@@ -71,14 +73,18 @@ impl<'a> Request<'a> {
         }
         let body = self.body.unwrap_or_default();
         let mut text = format!(
-            "{} {base}{target} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: baton/{}\r\nAccept: application/json\r\n",
+            "{} {base}{target} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: baton/{}\r\n",
             method.word(),
             env!("CARGO_PKG_VERSION")
         );
+        let lacks = |header: &str| !self.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(header));
+        if lacks("Accept") {
+            text.push_str("Accept: application/json\r\n");
+        }
         for (name, value) in self.headers {
             text.push_str(&format!("{name}: {value}\r\n"));
         }
-        if self.body.is_some() {
+        if self.body.is_some() && lacks("Content-Type") {
             text.push_str("Content-Type: application/json\r\n");
         }
         text.push_str(&format!("Content-Length: {}\r\nConnection: close\r\n", body.len()));
@@ -168,6 +174,11 @@ impl Server {
     /// For messages: a path, or `host[:port]`.
     pub(crate) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// The path of its URL, without a slash at the end.
+    pub(crate) fn base(&self) -> &str {
+        &self.base
     }
 
     /// The host and port of a server on the network.
