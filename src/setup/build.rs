@@ -1,9 +1,11 @@
 //! `baton setup` and `baton add`.
 
 use std::io::IsTerminal;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use super::apply::executor::Executor;
+use super::cloud;
 use super::facts::node::{self, NodeFacts, Query};
 use super::fence::FenceDevice;
 use super::monitoring;
@@ -77,7 +79,13 @@ fn existing_cluster() -> Option<ClusterContext> {
 }
 
 fn lacks_fencing(spec: &ClusterSpec) -> bool {
-    !spec.has_fencing && !spec.uses_sbd() && spec.devices.is_empty()
+    !spec.has_fencing && !spec.uses_sbd() && spec.devices.is_empty() && spec.cloud.fencing.is_none()
+}
+
+/// The new virtual IPs at which a host answers. In a cloud, the API has told instead.
+fn addresses_in_use(spec: &ClusterSpec) -> Vec<IpAddr> {
+    let is_in_use = |ip: &IpAddr| (spec.cloud.address.is_none() && node::is_in_use(*ip)).then_some(*ip);
+    at_once(&spec.vips.new_ips(), is_in_use).into_iter().flatten().collect()
 }
 
 fn build(
@@ -106,9 +114,12 @@ fn build(
         ));
     }
     require_devices(&spec)?;
+    let problems = cloud::preflight::run(&session, &mut spec);
+    if !problems.is_empty() {
+        return Ok(refuse(&problems));
+    }
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();
-    let in_use = at_once(&spec.vips.new_ips(), |ip| node::is_in_use(*ip).then_some(*ip));
-    let in_use = Vec::from_iter(in_use.into_iter().flatten());
+    let in_use = addresses_in_use(&spec);
     loop {
         let facts = gather_facts(&session, &spec, login.as_ref())?;
         if is_interactive && ask_for_source(&mut spec, &facts, &mut login)? {
@@ -123,13 +134,8 @@ fn build(
             return Ok(refuse(&problems));
         }
         if !lacks_fencing(&spec) {
-            let plan = plan(
-                &layout,
-                &local,
-                &shared_files(&session, &layout, login)?,
-                options,
-                drill,
-            );
+            let files = shared_files(&session, &layout, login)?;
+            let plan = plan(&layout, &local, &files, options, drill);
             return confirm_and_apply(&session, &layout, &plan, options);
         }
         prompts::explain_fencing(&spec);
@@ -214,8 +220,13 @@ fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin
         if path == PASSWORD_FILE || parameters.values().any(|value| value == path) {
             files
                 .secrets
-                .push((path, secrets::existing_or(path, secrets::password)?));
+                .push((path.to_owned(), secrets::existing_or(path, secrets::password)?));
         }
+    }
+    for token in spec.cloud.tokens() {
+        files
+            .secrets
+            .push((token.path.clone(), format!("{}\n", token.text).into_bytes()));
     }
     if !spec.mode.is_adoption() {
         let conf = node::corosync_conf()?.with_members(&layout.members, spec.timing.timeouts().totem)?;
@@ -227,7 +238,9 @@ fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin
             Some(_) => Authority::existing()?,
             None => Authority::existing_or_new()?,
         };
-        files.secrets.push((CA_KEY_FILE, authority.key().into_bytes()));
+        files
+            .secrets
+            .push((CA_KEY_FILE.to_owned(), authority.key().into_bytes()));
         files.ca_certificate = authority.certificate()?;
         for member in &layout.members {
             let certificate = authority.issue(&member.name, &[vec![member.address], spec.vips.ips()].concat())?;

@@ -5,6 +5,7 @@
 
 mod apply;
 mod build;
+mod cloud;
 mod distribute;
 mod facts;
 mod fence;

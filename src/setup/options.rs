@@ -6,6 +6,8 @@ use std::path::PathBuf;
 
 use ipnet::IpNet;
 
+use super::cloud::options::CloudOptions;
+use super::cloud::spec::CloudSpec;
 use super::facts::node::corosync_conf;
 use super::fence::{self, FenceDevice};
 use super::monitoring::{self, MonitoringOptions};
@@ -28,7 +30,7 @@ pub(crate) struct SetupOptions {
     /// The database servers, including this one, by host name or IP address
     #[arg(required_unless_present = "adopt", value_name = "NODE")]
     nodes: Vec<String>,
-    /// The virtual IP that applications connect to, with its prefix length; it follows the primary
+    /// The virtual IP that applications connect to, with its prefix length unless --provider is given; it follows the primary
     #[arg(long, value_name = "IP/PREFIX")]
     address: Option<String>,
     /// A second virtual IP for read traffic; it runs on a healthy replica, or on the primary if there is none
@@ -49,7 +51,7 @@ pub(crate) struct SetupOptions {
     /// Use no fence device: after a node is lost, failover waits for `baton confirm-off`
     #[arg(long, conflicts_with_all = ["fence", "fence_file"])]
     pub(super) without_fencing: bool,
-    /// An address or network that may connect to the database, or "all"; repeatable. Default: whoever can connect today
+    /// An address or network that may connect to the database, or "all"; repeatable. Default: whoever can connect today; with --provider, only from private networks
     #[arg(long, value_name = "IP[/PREFIX]")]
     client: Vec<String>,
     /// Skip the final drill, which tests fencing and a switchover
@@ -64,6 +66,8 @@ pub(crate) struct SetupOptions {
     /// An option file with a database administrator's user and password under [client]. Default: the client's login for root
     #[arg(long, value_name = "FILE", value_parser = |path: &str| std::path::absolute(path))]
     pub(super) defaults_file: Option<PathBuf>,
+    #[command(flatten)]
+    cloud: CloudOptions,
     #[command(flatten)]
     monitoring: MonitoringOptions,
     #[command(flatten)]
@@ -145,7 +149,9 @@ impl SetupOptions {
             None => (Mode::Create, Vips::default()),
             Some((context, primary)) => (Mode::Reconfigure { primary }, Vips::of(context)),
         };
-        let vips = vips.request(self.address.as_deref(), self.reader_address.as_deref())?;
+        let [address, reader] =
+            [&self.address, &self.reader_address].map(|vip| self.cloud.vip(vip.as_deref(), cluster));
+        let vips = vips.request(address.as_deref(), reader.as_deref())?;
         let mut spec = self
             .common
             .spec(mode, self.nodes.clone(), self.witness.clone(), vips, names)?;
@@ -159,6 +165,7 @@ impl SetupOptions {
         } else if self.sbd {
             spec.sbd = Sbd::Enable;
         }
+        spec.cloud = self.cloud.spec(&spec, cluster, !self.without_fencing)?;
         Ok(spec)
     }
 
@@ -207,6 +214,7 @@ impl AddOptions {
         if context.has_watchdogs() {
             (spec.sbd, spec.timing) = (Sbd::AlreadyEnabled, watchdog_timing(context));
         }
+        spec.cloud = CloudOptions::default().spec(&spec, Some(context), true)?;
         Ok(spec)
     }
 }
@@ -253,6 +261,7 @@ impl CommonOptions {
             node_ids: BTreeMap::new(),
             addresses: names.addresses.clone(),
             vips,
+            cloud: CloudSpec::default(),
             second_link: self.second_link.map(|network| network.trunc()),
             timing: Timing::Production,
             data_from: None,
@@ -277,7 +286,8 @@ fn watchdog_timing(context: &ClusterContext) -> Timing {
 /// If any fence device is given, every node needs one; with `baton add`, only a new node.
 pub(super) fn require_devices(spec: &ClusterSpec) -> Result<()> {
     for node in &spec.nodes {
-        let has_one = matches!(spec.mode, Mode::Add { .. }) && spec.is_member(node);
+        // A cloud leaves out only the nodes that have a device.
+        let has_one = matches!(spec.mode, Mode::Add { .. }) && spec.is_member(node) || spec.cloud.fencing.is_some();
         if !has_one && !spec.devices.is_empty() && !spec.devices.iter().any(|device| device.fences(node)) {
             let fix = format!("add --fence 'AGENT NAME=VALUE ... pcmk_host_list={node}'");
             return Err(Error::State(format!("no fence device is given for {node}: {fix}")));

@@ -74,6 +74,9 @@ pub(super) fn explain_fencing(spec: &ClusterSpec) {
     for device in suggestions(vendor.trim(), &spec.nodes) {
         output::say(&format!("    {device}"));
     }
+    if ["Hetzner", "DigitalOcean", "Amazon EC2"].contains(&vendor.trim()) {
+        output::say("In this cloud, --provider sets up both fencing and the virtual IP: see docs/cloud.md.");
+    }
     if allows_sbd(spec) {
         output::say("Or \"sbd\" (--sbd): the watchdog resets a node that loses quorum.");
     }

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
+use ipnet::IpNet;
+
 use super::apply::executor::confirm_and_run;
+use super::cloud::spec::is_translated;
 use super::facts::node::{NodeFacts, Query, corosync_conf};
 use super::options::own_members;
 use super::plan::access::node_addresses;
@@ -11,6 +14,7 @@ use super::plan::removal::Removal;
 use super::session::{self, Session};
 use super::task::Task;
 use super::vips::Vips;
+use crate::cluster::configuration::Resource;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
 use crate::health::{Health, readers};
@@ -120,14 +124,9 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
             return Ok(Health::Degraded);
         }
     }
-    let vips = Vips::of(context).all();
     let mut notes = vec!["There is no automatic failover afterwards.".to_owned()];
-    for vip in &vips {
-        notes.push(format!(
-            "Add the virtual IP {vip} to the network configuration of {local}."
-        ));
-    }
     let addresses = [context.addresses(), readers::addresses(context)].concat();
+    let vips = vips_to_keep(context, &addresses, &mut notes);
     for other in context.configuration.resources() {
         let is_vip = addresses.iter().any(|address| address.id == other.id);
         if other.id != context.resource.id && !is_vip && !other.agent.starts_with("stonith:") {
@@ -150,6 +149,22 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
         yes,
         &format!("{local} now runs the database without a cluster."),
     )
+}
+
+/// The virtual IPs that the primary needs on an interface afterwards.
+fn vips_to_keep(context: &ClusterContext, addresses: &[Resource], notes: &mut Vec<String>) -> Vec<IpNet> {
+    let (local, mut vips) = (&context.own_name, Vec::new());
+    for vip in Vips::of(context).all() {
+        if addresses.iter().any(|address| is_translated(address, vip.addr())) {
+            notes.push(format!("The cloud keeps {} assigned to {local}.", vip.addr()));
+        } else {
+            notes.push(format!(
+                "Add the virtual IP {vip} to the network configuration of {local}."
+            ));
+            vips.push(vip);
+        }
+    }
+    vips
 }
 
 fn removal<'a>(context: &'a ClusterContext, facts: &'a [NodeFacts]) -> Result<Removal<'a>> {

@@ -126,9 +126,15 @@ impl Session {
 
     /// Asks each device for the status of each of its nodes, from every other node: any of them may have to fence it.
     pub(crate) fn failing_fence_devices(&self, spec: &ClusterSpec) -> Vec<Problem> {
+        // The cloud's have had their own check, and their token file does not exist yet.
+        let checked = spec.cloud.devices();
         let check = |node: &Node| {
             let mut problems = Vec::new();
-            for device in spec.devices.iter().filter(|device| !device.is_manual()) {
+            for device in spec
+                .devices
+                .iter()
+                .filter(|device| !device.is_manual() && !checked.contains(device))
+            {
                 for target in spec
                     .nodes
                     .iter()

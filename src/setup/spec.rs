@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 
+use super::cloud::spec::CloudSpec;
 use super::fence::FenceDevice;
 use super::timing::Timing;
 use super::vips::Vips;
@@ -103,6 +104,7 @@ pub(crate) struct ClusterSpec {
     /// Where the nodes were reached that were named by something other than their host name.
     pub(crate) addresses: BTreeMap<String, IpAddr>,
     pub(crate) vips: Vips,
+    pub(crate) cloud: CloudSpec,
     /// The network of a second Corosync link.
     pub(crate) second_link: Option<IpNet>,
     pub(crate) timing: Timing,

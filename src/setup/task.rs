@@ -2,6 +2,7 @@
 //!
 //! It runs in a process of its own, even on the local node, so neither Ctrl-C nor a lost connection stops it halfway.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use super::fence::FenceDevice;
 use super::plan::change::Change;
 use super::plan::step::Phase;
 use crate::alerts::config::AlertConfig;
+use crate::cloud::Account;
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision::{self, Installed};
 use crate::output;
@@ -30,6 +32,8 @@ pub(super) const COMMAND: &str = "carry-out";
 pub(super) const COMMAND_LOCK: &str = "setup.lock";
 /// Held by a running task, which may outlive its command.
 const TASK_LOCK: &str = "setup-task.lock";
+/// For one check of a cloud, which retries transient errors until then.
+const CLOUD_LIMIT: Duration = Duration::from_secs(20);
 
 /// Not `Debug`: changes contain secrets.
 #[derive(Serialize, Deserialize)]
@@ -43,6 +47,10 @@ pub(super) enum Task {
     ProbePorts(PortProbe),
     /// Asks a fence device for the status of this node.
     CheckFence(FenceDevice, String),
+    MachineId(Account),
+    /// Whether this node could fence the machines with these IDs.
+    CheckCloudFencing(Account, Vec<String>),
+    CheckCloudAddress(Account, IpAddr),
     CheckAlerts(AlertConfig),
     ServerFiles(Box<Installed>),
     HasCompleteData,
@@ -70,6 +78,7 @@ pub(crate) fn serve_task() -> Result<()> {
 }
 
 fn run(task: Task) -> Result<String> {
+    let cloud_limit = || Deadline::after(CLOUD_LIMIT);
     match task {
         Task::HostName => answer(Ok(clock::host_name())),
         Task::IsCommandRunning => answer(try_lock(COMMAND_LOCK).map(|lock| lock.is_none())),
@@ -78,6 +87,11 @@ fn run(task: Task) -> Result<String> {
         Task::ProbePorts(probe) => answer(Ok(probe.run())),
         Task::Room(datadir) => answer(Ok(provision::room(&datadir))),
         Task::CheckFence(device, node) => answer(device.check_status(&node)),
+        Task::MachineId(account) => answer(account.own_id(cloud_limit())),
+        Task::CheckCloudFencing(account, ids) => {
+            answer(ids.iter().try_for_each(|id| account.check_fencing(id, cloud_limit())))
+        }
+        Task::CheckCloudAddress(account, ip) => answer(account.check_address(ip, cloud_limit())),
         Task::CheckAlerts(config) => answer(config.check()),
         Task::ServerFiles(server) => answer(server_files::collect(&server)),
         Task::HasCompleteData => answer(node::has_complete_data()),

@@ -1,5 +1,6 @@
 //! Carries out one change on this node.
 
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use super::pacemaker;
 use crate::alerts::store::ledger_file;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
+use crate::floating_ip;
 use crate::mysql::admin::provision;
 use crate::mysql::admin::tuning::Tuning;
 use crate::operations::standby;
@@ -99,7 +101,15 @@ fn run(command: &Command) -> Result<()> {
 
 fn add_vip(vip: IpNet) -> Result<()> {
     let start = Command::new(install::FLOATING_IP).args(["start"]);
-    let start = start.variable("OCF_RESKEY_ip", &vip.addr().to_string());
+    let mut start = start.variable("OCF_RESKEY_ip", &vip.addr().to_string());
+    // An address that a cloud routes is in none of this node's subnets.
+    let is_neighbour =
+        |(ip, prefix): &(IpAddr, u8)| IpNet::new(*ip, *prefix).is_ok_and(|own| own.contains(&vip.addr()));
+    if !floating_ip::present(vip.addr())?.iter().any(is_neighbour)
+        && let Some(interface) = floating_ip::default_interface(vip.addr())?
+    {
+        start = start.variable("OCF_RESKEY_nic", &interface);
+    }
     run(&start.variable("OCF_RESKEY_cidr_netmask", &vip.prefix_len().to_string()))
 }
 

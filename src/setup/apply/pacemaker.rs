@@ -150,6 +150,10 @@ pub(super) fn await_promotion() -> Result<()> {
             problems = format!(": {}", failure.map_or(shortened, |failure| &failure.reason));
             return Err(Error::State("the server did not start under Pacemaker".to_owned()));
         }
+        if let Some(error) = vip_failure(&context) {
+            problems.clear();
+            return Err(error);
+        }
         let summary = summarize(&context, &overview);
         problems = summary
             .problems_of(&node)
@@ -159,6 +163,19 @@ pub(super) fn await_promotion() -> Result<()> {
         Ok((is_writable && context.primary().as_ref() == Some(&node)).then_some(()))
     });
     promoted.map_err(|error| Error::State(format!("{error}{problems}")))
+}
+
+/// Pacemaker does not repeat a failed start.
+fn vip_failure(context: &ClusterContext) -> Option<Error> {
+    let (addresses, mut failures) = (context.addresses(), context.status().ok()?.failures.iter());
+    let failure = failures.find(|failure| {
+        let is_vip = addresses.iter().any(|address| address.id == failure.resource);
+        is_vip && failure.node == context.own_name && failure.operation == "start"
+    })?;
+    Some(Error::State(format!(
+        "the virtual IP did not start: {}",
+        failure.reason
+    )))
 }
 
 pub(super) fn await_vips() -> Result<()> {

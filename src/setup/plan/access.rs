@@ -10,10 +10,13 @@ use crate::platform::firewall::{Clients, Firewall};
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::ClusterSpec;
 
+const PRIVATE_NETWORKS: [&str; 4] = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"];
+
 /// None: the port stays open to everyone. Current connections are no guide, since some clients connect only at night.
 pub(super) fn firewall(spec: &ClusterSpec, nodes: &[NodeFacts], primary: &NodeFacts, port: u16) -> Option<Firewall> {
     let allows_all = spec.clients.iter().filter(|network| network.prefix_len() == 0).count() > 1;
     let mut clients = match (&spec.clients[..], &primary.allowed_clients) {
+        ([], _) if enters_cloud(spec) => private_clients(primary),
         ([], Some(earlier)) => earlier.clone(),
         ([], None) => current_clients(primary)?,
         (_, None) if allows_all => return None,
@@ -28,6 +31,34 @@ pub(super) fn firewall(spec: &ClusterSpec, nodes: &[NodeFacts], primary: &NodeFa
     }
     let nodes = node_addresses(nodes, &spec.vips.ips());
     Some(Firewall { port, nodes, clients })
+}
+
+/// Whether this command creates a cluster in a cloud, or gives a running one an address there.
+fn enters_cloud(spec: &ClusterSpec) -> bool {
+    match spec.mode.primary() {
+        None => spec.cloud.account().is_some(),
+        Some(_) => spec.cloud.address.is_some() && (spec.cloud.is_address_changed || spec.vips.primary.new.is_some()),
+    }
+}
+
+/// In a cloud, any address of a node may be reachable from the internet, also a private one through NAT, and a public subnet is
+/// shared with strangers. So where the server accepted remote clients, only private networks remain.
+fn private_clients(primary: &NodeFacts) -> Vec<Clients> {
+    let mut clients = primary.allowed_clients.clone().unwrap_or_default();
+    let has_remote_clients = match &primary.allowed_clients {
+        Some(earlier) => earlier.iter().any(|clients| matches!(clients, Clients::To(_))),
+        None => current_clients(primary).is_none_or(|current| !current.is_empty()),
+    };
+    if has_remote_clients {
+        clients.retain(|clients| matches!(clients, Clients::From(_)));
+        clients.extend(
+            PRIVATE_NETWORKS
+                .iter()
+                .filter_map(|network| network.parse().ok())
+                .map(Clients::From),
+        );
+    }
+    clients
 }
 
 /// The addresses that applications connect to. Without a virtual IP, those are the database nodes' own.

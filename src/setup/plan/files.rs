@@ -16,8 +16,8 @@ use crate::setup::spec::CA_FILE;
 pub(crate) struct SharedFiles {
     /// Corosync's configuration and key; none if the cluster is adopted.
     pub(crate) corosync: Option<(CorosyncConf, Vec<u8>)>,
-    /// The passwords and the CA's key, by their paths.
-    pub(crate) secrets: Vec<(&'static str, Vec<u8>)>,
+    /// The passwords, cloud tokens and the CA's key, by their paths.
+    pub(crate) secrets: Vec<(String, Vec<u8>)>,
     pub(crate) ca_certificate: String,
     /// By node, each with its key; empty without the cluster's CA.
     pub(crate) certificates: BTreeMap<String, String>,

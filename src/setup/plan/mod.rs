@@ -3,6 +3,7 @@
 pub(super) mod access;
 pub(super) mod change;
 pub(super) mod checks;
+mod cloud;
 pub(super) mod files;
 pub(super) mod layout;
 pub(super) mod monitoring;
@@ -17,6 +18,8 @@ mod vip;
 mod vip_steps;
 pub(super) mod warnings;
 
+#[cfg(test)]
+mod cloud_tests;
 #[cfg(test)]
 mod settings_tests;
 #[cfg(test)]

@@ -12,6 +12,7 @@ use crate::cluster::corosync::{self, CorosyncConf};
 use crate::mysql::admin::provision::{Installed, Product};
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::systemd::Verb;
+use crate::setup::cloud::spec::{FENCE_TOKEN_FILE, TOKEN_FILE};
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, PASSWORD_FILE, SERVE_FILE};
 
@@ -187,6 +188,8 @@ fn leave() -> Vec<Change> {
             PASSWORD_FILE,
             ADMIN_PASSWORD_FILE,
             CA_KEY_FILE,
+            TOKEN_FILE,
+            FENCE_TOKEN_FILE,
             alerts::config::FILE,
             SERVE_FILE,
             corosync::BOOT_DELAY_FILE,

@@ -59,7 +59,7 @@ impl Layout<'_> {
                     Pairs::new()
                 };
                 let mut objects = database(&default_resource(), nodes, instances, params, spec.timing);
-                objects.extend(new_vips(&spec.vips));
+                objects.extend(spec.vip_resources());
                 objects.extend(base(nodes, properties, spec.timing));
                 objects.extend(spec.witness.as_deref().map(ban));
                 objects
@@ -83,14 +83,14 @@ impl Layout<'_> {
             objects.push(Object::Properties(pairs(&[("stonith-enabled", "true")])));
         }
         if let Mode::Reconfigure { .. } = &spec.mode {
-            objects.extend(new_vips(&spec.vips));
+            objects.extend(spec.vip_resources());
             objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(sbd_properties(spec.timing))));
         }
         objects
     }
 }
 
-fn operation(name: &str, interval: u32, timeout: u32, options: &[(&str, &str)]) -> Operation {
+pub(super) fn operation(name: &str, interval: u32, timeout: u32, options: &[(&str, &str)]) -> Operation {
     let (name, options) = (name.to_owned(), pairs(options));
     Operation {
         name,

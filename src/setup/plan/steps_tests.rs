@@ -20,7 +20,7 @@ const SECRET: &str = "s3cret";
 pub(super) fn plan(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Plan {
     let files = SharedFiles {
         corosync: Some((CorosyncConf::parse(""), SECRET.into())),
-        secrets: vec![("/etc/baton/password", SECRET.into())],
+        secrets: vec![("/etc/baton/password".into(), SECRET.into())],
         certificates: [("web1".to_owned(), SECRET.to_owned())].into(),
         ..SharedFiles::default()
     };

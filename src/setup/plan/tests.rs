@@ -35,6 +35,7 @@ pub(super) fn spec(count: u8) -> ClusterSpec {
         node_ids: [].into(),
         addresses: [].into(),
         vips: Vips::default().request(Some("192.0.2.100/24"), None).unwrap(),
+        cloud: Default::default(),
         second_link: None,
         timing: Timing::Production,
         data_from: None,

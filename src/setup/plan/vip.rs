@@ -20,7 +20,8 @@ pub(super) fn neighbour(spec: &ClusterSpec, node: &NodeFacts, vip: IpNet) -> Opt
 pub(super) fn check_node(spec: &ClusterSpec, node: &NodeFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for vip in spec.vips.addresses() {
-        if spec.mode.is_adoption() || spec.is_witness(&node.node) || neighbour(spec, node, vip).is_some() {
+        let is_exempt = spec.mode.is_adoption() || spec.is_witness(&node.node) || spec.cloud.address.is_some();
+        if is_exempt || neighbour(spec, node, vip).is_some() {
             continue;
         }
         let (ip, subnet) = (vip.addr(), vip.trunc());

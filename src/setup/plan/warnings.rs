@@ -5,7 +5,7 @@ use ipnet::IpNet;
 use super::layout::Layout;
 use super::servers::{MB, some_of};
 use super::settings::{self, Tls};
-use super::{access, source};
+use super::{access, cloud, source};
 use crate::mysql::admin::provision::{OwnCertificate, ServerSettings};
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
@@ -29,6 +29,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
     lines.extend(new_vip("virtual IP", &spec.vips.primary, "follow the primary"));
     let placement = "run on a healthy replica, or on the primary if there is none";
     lines.extend(new_vip("reader virtual IP", &spec.vips.reader, placement));
+    lines.extend(cloud::notes(spec));
     lines.push(access::describe(layout.firewall.as_ref(), layout.server.port));
     if spec.mode.primary().is_none() {
         lines.extend(new_cluster(layout));
@@ -150,7 +151,17 @@ impl Layout<'_> {
     pub(super) fn client_hosts(&self) -> String {
         let is_member = |own: &IpNet| self.members.iter().any(|member| member.address == own.addr());
         let own = self.primary.addresses.iter().copied().find(is_member);
-        match self.spec.vips.primary.address().or(own) {
+        // A cloud's virtual IP has no subnet.
+        let subnet = match self.spec.cloud.address {
+            Some(_) => self
+                .spec
+                .clients
+                .iter()
+                .copied()
+                .find(|network| network.prefix_len() > 0),
+            None => self.spec.vips.primary.address(),
+        };
+        match subnet.or(own) {
             Some(IpNet::V4(subnet)) => format!("{}/{}", subnet.network(), subnet.netmask()),
             Some(IpNet::V6(_)) | None => "%".to_owned(),
         }

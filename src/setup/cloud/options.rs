@@ -1,0 +1,242 @@
+//! The cloud options of `baton setup`, and what a running cluster supplies in their place.
+
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+use clap::builder::PossibleValuesParser;
+use ipnet::IpNet;
+
+use super::spec::{CloudSpec, FENCE_TOKEN_FILE, TOKEN_FILE, provider};
+use crate::cloud::{self, Account, AddressPlacement, Cloud, Token};
+use crate::cluster::configuration::Resource;
+use crate::context::ClusterContext;
+use crate::error::{During, Error, Result};
+use crate::setup::fence::FenceDevice;
+use crate::setup::spec::ClusterSpec;
+use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE};
+
+#[derive(clap::Args, Default)]
+pub(crate) struct CloudOptions {
+    /// The cloud whose API moves the virtual IP, and fences the nodes that have no other fencing
+    #[arg(long, value_name = "CLOUD", value_parser = PossibleValuesParser::new(cloud::NAMES), conflicts_with = "adopt")]
+    provider: Option<String>,
+    /// A file of mode 0600 with the cloud's API token, or an AWS access key; all nodes get a copy. Default for aws: the instance role
+    #[arg(long, value_name = "FILE", requires = "provider")]
+    token_file: Option<PathBuf>,
+    /// A separate token for fencing, with its own permissions and, at DigitalOcean, its own rate limit
+    #[arg(long, value_name = "FILE", requires = "provider", conflicts_with_all = ["sbd", "without_fencing"])]
+    fence_token_file: Option<PathBuf>,
+    /// For aws: move the virtual IP with an entry in this route table, which works across zones; repeatable
+    #[arg(
+        long,
+        value_name = "ID",
+        requires = "provider",
+        conflicts_with = "without_address",
+        value_delimiter = ','
+    )]
+    route_table: Vec<String>,
+    /// The URL of the cloud's API, such as a VPC endpoint. Default: the public endpoint
+    #[arg(long, value_name = "URL", requires = "provider")]
+    api_url: Option<String>,
+    /// The URL of the cloud's metadata service. Default: its link-local address
+    #[arg(long, value_name = "URL", requires = "provider")]
+    metadata_url: Option<String>,
+}
+
+/// The cloud resources of a running cluster.
+#[derive(Default)]
+struct Current {
+    address: Option<Resource>,
+    /// A device that setup has created.
+    device: Option<Resource>,
+    /// All automatic fence devices.
+    devices: Vec<FenceDevice>,
+}
+
+impl Current {
+    fn of(context: &ClusterContext) -> Current {
+        let mut current = Current {
+            address: context
+                .addresses()
+                .into_iter()
+                .find(|address| provider(address).is_some()),
+            ..Current::default()
+        };
+        for resource in context.configuration.resources() {
+            let device = FenceDevice {
+                agent: resource.agent.clone(),
+                options: resource.parameters.clone().into_iter().collect(),
+            };
+            if !resource.agent.starts_with("stonith:") || device.is_manual() {
+                continue;
+            }
+            let is_from_setup = match (backend(&resource), resource.parameters.get("token_file")) {
+                (Some(_), Some(file)) => [TOKEN_FILE, FENCE_TOKEN_FILE].contains(&file.as_str()),
+                (Some(name), None) => cloud::find(name).is_some_and(|cloud| !cloud.needs_token()),
+                (None, _) => false,
+            };
+            if is_from_setup && device.only_node().is_some() {
+                current.device = Some(resource);
+            }
+            current.devices.push(device);
+        }
+        current
+    }
+}
+
+fn backend(device: &Resource) -> Option<&str> {
+    let name = device.parameters.get("backend")?;
+    cloud::find(name).map(|_| name.as_str())
+}
+
+impl CloudOptions {
+    /// The value of `--address` or `--reader-address`. A cloud routes a single address, so the prefix length is optional.
+    pub(crate) fn vip(&self, text: Option<&str>, cluster: Option<&ClusterContext>) -> Option<String> {
+        let text = text?;
+        let is_cloud = self.provider.is_some() || cluster.is_some_and(|context| Current::of(context).address.is_some());
+        let ip = text
+            .parse::<IpAddr>()
+            .or_else(|_| text.parse::<IpNet>().map(|network| network.addr()));
+        Some(match ip {
+            Ok(ip) if is_cloud => IpNet::from(ip).to_string(),
+            _ => text.to_owned(),
+        })
+    }
+
+    /// `may_fence`: no other method has been chosen for the whole cluster.
+    pub(crate) fn spec(
+        &self,
+        spec: &ClusterSpec,
+        cluster: Option<&ClusterContext>,
+        may_fence: bool,
+    ) -> Result<CloudSpec> {
+        let (current, mut cloud) = (cluster.map(Current::of).unwrap_or_default(), CloudSpec::default());
+        if spec.vips.primary.address().is_some() {
+            let old = current.address.as_ref();
+            cloud.address = self.account(old.zip(old.and_then(provider)), self.token_file.as_deref(), TOKEN_FILE)?;
+        }
+        if let Some(account) = &mut cloud.address {
+            if !self.route_table.is_empty() {
+                account.route_tables.clone_from(&self.route_table);
+            }
+            check_addresses(account, spec)?;
+            let is_kept = |old: &Resource| {
+                let has = |(name, value): &(String, String)| old.parameters.get(name) == Some(value);
+                provider(old) == Some(&account.provider) && account.parameters().iter().all(has)
+            };
+            cloud.is_address_changed =
+                !spec.vips.primary.current.is_empty() && !current.address.as_ref().is_some_and(is_kept);
+        }
+        if cloud.is_address_changed {
+            require_own_resources(spec)?;
+        }
+        // --provider renews all devices, for a node may have been replaced by another machine.
+        let kept = if self.provider.is_some() {
+            &[]
+        } else {
+            &current.devices[..]
+        };
+        let needs_device = |node: &&String| !spec.devices.iter().chain(kept).any(|device| device.fences(node));
+        let fenced = Vec::from_iter(spec.nodes.iter().filter(needs_device).cloned());
+        if may_fence && !spec.uses_sbd() && (!fenced.is_empty() || current.device.is_some()) {
+            cloud.fencing = self.fencing_account(current.device.as_ref())?;
+        }
+        if cloud.fencing.is_some() {
+            cloud.fenced = fenced;
+        }
+        if self.provider.is_some() && cloud.account().is_none() {
+            let message =
+                "--provider has no effect, because there is no virtual IP, and the cloud fences no node: remove it";
+            return Err(Error::State(message.to_owned()));
+        }
+        Ok(cloud)
+    }
+
+    fn fencing_account(&self, old: Option<&Resource>) -> Result<Option<Account>> {
+        let file = old.and_then(|device| device.parameters.get("token_file"));
+        let old = old.zip(old.and_then(backend));
+        if self.fence_token_file.is_some() || file.is_some_and(|file| file == FENCE_TOKEN_FILE) {
+            return self.account(old, self.fence_token_file.as_deref(), FENCE_TOKEN_FILE);
+        }
+        self.account(old, self.token_file.as_deref(), TOKEN_FILE)
+    }
+
+    /// The account of an `old` resource with its provider, changed by the options. `token` is installed as `path`.
+    fn account(&self, old: Option<(&Resource, &str)>, token: Option<&Path>, path: &str) -> Result<Option<Account>> {
+        let Some(name) = self.provider.as_deref().or(old.map(|(_, name)| name)) else {
+            return Ok(None);
+        };
+        let mut parameters = match old {
+            Some((resource, old_name)) if old_name == name => resource.parameters.clone(),
+            _ => Default::default(),
+        };
+        // The installed file may be the one that is to be repaired.
+        if token.is_some() {
+            parameters.remove("token_file");
+        }
+        let advice = format!("to install the token again, run `baton setup` with --provider {name} --token-file FILE");
+        let mut account = Account::of(name, &parameters).during(advice)?;
+        account.api_url = self.api_url.clone().or(account.api_url);
+        account.metadata_url = self.metadata_url.clone().or(account.metadata_url);
+        let cloud = account.cloud()?;
+        if let Some(file) = token {
+            account.token = Some(read_token(cloud, file, path)?);
+        } else if account.token.is_none() && cloud.needs_token() {
+            return Err(Error::State(format!(
+                "--provider {name} needs an API token: save it in a file of mode 0600, and add --token-file FILE (see \
+                 docs/cloud.md)"
+            )));
+        }
+        Ok(Some(account))
+    }
+}
+
+fn read_token(cloud: &dyn Cloud, file: &Path, path: &str) -> Result<Token> {
+    let option = if path == FENCE_TOKEN_FILE {
+        "--fence-token-file"
+    } else {
+        "--token-file"
+    };
+    // A token that is given in place of its file must not be echoed.
+    if file.symlink_metadata().is_err() {
+        return Err(Error::State(format!(
+            "{option} names no existing file: it takes a path, not the token itself"
+        )));
+    }
+    let text = Token::read(cloud, option, file)?.text;
+    Ok(Token {
+        path: path.to_owned(),
+        text,
+    })
+}
+
+fn check_addresses(account: &Account, spec: &ClusterSpec) -> Result<()> {
+    let cloud = account.cloud()?;
+    for ip in spec.vips.ips() {
+        if ip.is_ipv6() && !cloud.supports_ipv6() {
+            return Err(Error::State(format!(
+                "{ip} cannot be used: baton moves only IPv4 addresses on {}",
+                cloud.name()
+            )));
+        }
+        if spec.vips.reader.address().is_some() && cloud.placement(ip) != AddressPlacement::Interface {
+            return Err(Error::State(format!(
+                "a server of {} can have only one address like {ip}, but the reader virtual IP may have to join the primary's: \
+                 remove --reader-address, and use a proxy for reads (see docs/load-balancing.md)",
+                cloud.name()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Setup replaces only the resources that it has created.
+fn require_own_resources(spec: &ClusterSpec) -> Result<()> {
+    let mut current = spec.vips.primary.current.iter().chain(&spec.vips.reader.current);
+    match current.find(|(id, _)| id != VIP_RESOURCE && id != READER_RESOURCE) {
+        Some((id, _)) => Err(Error::State(format!(
+            "the virtual IP {id} was not created by setup: change its cloud parameters with `crm configure edit {id}`"
+        ))),
+        None => Ok(()),
+    }
+}
