@@ -2,6 +2,7 @@
 
 mod address;
 mod certificates;
+mod cloud;
 mod events;
 mod fencing;
 mod finding;
@@ -98,6 +99,11 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
     if inspect::ignores_event_scheduler(&context.resource, &context.own_name) {
         findings.push(events::ignored_option(&context.resource.id).on(&context.own_name));
     }
+    findings.extend(
+        cloud::check(context)
+            .into_iter()
+            .map(|finding| finding.on(&context.own_name)),
+    );
     let mut unseen = Vec::new();
     if !only_here {
         let (others, overview, fencing) = std::thread::scope(|scope| {
