@@ -31,10 +31,11 @@ impl CloudSpec {
         self.address.as_ref().or(self.fencing.as_ref())
     }
 
-    /// The files that every node needs.
+    /// The files that setup installs on every node. Any other file is the administrator's, and may have more in it.
     pub(crate) fn tokens(&self) -> Vec<&Token> {
         let accounts = self.address.iter().chain(&self.fencing);
         let mut tokens = Vec::from_iter(accounts.filter_map(|account| account.token.as_ref()));
+        tokens.retain(|token| [TOKEN_FILE, FENCE_TOKEN_FILE].contains(&token.path.as_str()));
         tokens.dedup();
         tokens
     }

@@ -54,13 +54,20 @@ pub(super) fn notes(spec: &ClusterSpec) -> Vec<String> {
         ));
     }
     let files = Vec::from_iter(spec.cloud.tokens().iter().map(|token| token.path.as_str()));
-    lines.push(match files.is_empty() {
-        true => "Each node uses its instance role. No credentials are stored.".to_owned(),
-        false => format!(
-            "Every node gets the credentials in {}, readable only by root.",
-            files.join(" and ")
-        ),
-    });
+    if !files.is_empty() {
+        let files = files.join(" and ");
+        lines.push(format!(
+            "Every node gets the credentials in {files}, readable only by root."
+        ));
+    }
+    match &account.token {
+        None => lines.push("Each node uses its instance role.".to_owned()),
+        Some(token) if files.contains(&token.path.as_str()) => {}
+        Some(token) => lines.push(format!(
+            "Setup does not copy {}: make sure that every node has it.",
+            token.path
+        )),
+    }
     if spec.cloud.address.is_none() {
         return lines;
     }

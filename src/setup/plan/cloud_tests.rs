@@ -113,6 +113,20 @@ fn the_plan_has_a_device_for_each_node_and_shows_no_token() {
 }
 
 #[test]
+fn a_token_file_of_the_administrator_is_not_overwritten() {
+    let mut spec = in_cloud("aws");
+    assert_eq!(spec.cloud.tokens().len(), 1);
+    spec.cloud.fencing = None;
+    spec.cloud.address.as_mut().unwrap().token.as_mut().unwrap().path = "/root/.aws/credentials".to_owned();
+    assert!(spec.cloud.tokens().is_empty());
+    assert!(
+        super::cloud::notes(&spec)
+            .concat()
+            .contains("does not copy /root/.aws/credentials")
+    );
+}
+
+#[test]
 fn the_api_is_monitored_only_where_the_metadata_does_not_know_the_address() {
     let mut routed = in_cloud("aws");
     routed.cloud.address.as_mut().unwrap().route_tables = vec!["rtb-1".to_owned(), "rtb-2".to_owned()];
