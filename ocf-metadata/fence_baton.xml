@@ -12,7 +12,7 @@ The exit status is 0 for success and 1 for any failure. For "status", it is 0 if
 
 "fence_baton --action=diag" checks everything that fencing needs, without changing the power state, and reports what would fail.
 
-Backends "digitalocean", "hetzner": cloud servers. A plug is a server ID or name. A plug that consists of digits is always an ID, and a name that several servers share is rejected. To prevent a fence race, a node that is itself being powered off does not fence another node. Raise power_timeout above the default: cloud APIs are slow, and pending actions on the same server run first.
+Backends "digitalocean", "hetzner", "aws": cloud servers. A plug is a server ID or name. A plug that has the form of an ID is always an ID, and a name that several servers share is rejected. With aws, the name is the tag Name, and the stop is forced. To prevent a fence race, a node that is itself being powered off does not fence another node. Raise power_timeout above the default: cloud APIs are slow, and pending actions on the same server run first.
 
 Backend "docker": containers, through the Docker Engine API on the host's Unix socket or over TLS (ip, ssl_cacert, ssl_cert, ssl_key). A plug is a container name. Access to that API gives full control of the host, so this backend is meant for labs and tests. Containers must have the restart policy "no"; otherwise a fenced node starts again when Docker restarts.
 
@@ -47,6 +47,7 @@ Backend "snmp_pdu": switched outlets of APC (rPDU, rPDU2), Tripp Lite and CyberP
 		<content type="select">
 			<option value="digitalocean" />
 			<option value="hetzner" />
+			<option value="aws" />
 			<option value="docker" />
 			<option value="ipmi" />
 			<option value="libvirt" />
@@ -234,7 +235,12 @@ Backend "snmp_pdu": switched outlets of APC (rPDU, rPDU2), Tripp Lite and CyberP
 	<parameter name="token_file" unique="0" required="0">
 		<getopt mixed="--token-file=[path]" />
 		<content type="string" />
-		<shortdesc lang="en">File that contains the API token, mode 0600, owned by root; default: password, password_file or password_script (clouds)</shortdesc>
+		<shortdesc lang="en">File that contains the API token, mode 0600, owned by root; default: password, password_file or password_script. For aws, a file with an access key; default: the instance role (clouds)</shortdesc>
+	</parameter>
+	<parameter name="region" unique="0" required="0">
+		<getopt mixed="--region=[name]" />
+		<content type="string" />
+		<shortdesc lang="en">Region of the instances; default: this node's region (aws)</shortdesc>
 	</parameter>
 	<parameter name="api_url" unique="0" required="0">
 		<getopt mixed="--api-url=[url]" />

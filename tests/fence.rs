@@ -9,6 +9,8 @@
     reason = "a test's helpers may panic, and start programs, as the test itself may"
 )]
 
+#[path = "fence/aws.rs"]
+mod aws;
 #[allow(dead_code, reason = "shared with tests/comparison.rs")]
 #[path = "fence/board.rs"]
 mod board;

@@ -12,6 +12,8 @@
 
 #[path = "netns/announcing.rs"]
 mod announcing;
+#[path = "netns/aws.rs"]
+mod aws;
 #[path = "netns/capture.rs"]
 mod capture;
 #[path = "netns/cases.rs"]

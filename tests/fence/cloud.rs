@@ -332,3 +332,44 @@ fn diag_says_who_this_node_is() {
         }
     }
 }
+
+#[test]
+fn a_token_file_may_have_a_byte_order_mark_and_a_refusal_names_the_permission() {
+    for (cloud, permission) in Cloud::every().zip(["droplet:update", "Read & Write"]) {
+        let file = token_file(cloud.directory.path()).with_file_name("saved");
+        std::fs::copy(token_file(cloud.directory.path()), &file).unwrap();
+        std::fs::write(&file, format!("\u{feff}{TOKEN} \r\n\r\n")).unwrap();
+        let saved = format!("token_file={}", file.display());
+        assert_eq!(cloud.ask("status", "102", &saved).code(), 0);
+        cloud.change(|world| world.read_only = true);
+        let refused = cloud.ask("off", "102", &saved);
+        assert_eq!(refused.code(), 1);
+        assert!(refused.stderr.contains(permission), "{}", refused.stderr);
+    }
+}
+
+#[test]
+fn a_power_off_of_this_node_is_found_behind_a_long_history() {
+    let cloud = Cloud::new(&cloud_api::digitalocean::CLOUD);
+    cloud.change(|world| {
+        world.latency = 0;
+        for _ in 0..120 {
+            world.order("power_on", Effect::Power { machine: 101, on: true });
+        }
+        world.latency = 1000;
+        world.order(
+            "power_off",
+            Effect::Power {
+                machine: 101,
+                on: false,
+            },
+        );
+    });
+    let ended = cloud.ask("off", "102", "");
+    assert!(
+        ended.stderr.contains("refusing to fence another node"),
+        "{}",
+        ended.stderr
+    );
+    assert!(cloud.is_on(102));
+}

@@ -26,6 +26,9 @@ pub(crate) fn speak(world: &mut World, asked: &Asked) -> Reply {
     if !asked.authorized {
         return refused(401, "unauthorized", "Unable to authenticate you");
     }
+    if world.read_only && asked.method == "POST" {
+        return refused(403, "Forbidden", "You are not authorized to perform this operation");
+    }
     let parts = asked.parts();
     match (asked.method.as_str(), parts.as_slice()) {
         ("GET", ["v2", "reserved_ips", ip]) => owner(world, "reserved_ip", ip),
@@ -84,6 +87,7 @@ pub(crate) fn droplet(world: &World, id: u64) -> Value {
         "name": machine.name,
         "status": if machine.on { "active" } else { "off" },
         "locked": machine.busy,
+        "region": { "slug": if world.abroad.contains(&id) { "ams3" } else { "nyc3" } },
     })
 }
 

@@ -22,6 +22,9 @@ fn speak(world: &mut World, asked: &Asked) -> Reply {
     if !asked.authorized {
         return refused(401, "unauthorized", "unable to authenticate");
     }
+    if world.read_only && asked.method == "POST" {
+        return refused(403, "token_readonly", "the token is read-only");
+    }
     let parts = asked.parts();
     match (asked.method.as_str(), parts.as_slice()) {
         ("GET", ["v1", "floating_ips"]) => listed(world, &asked.query),
@@ -72,6 +75,7 @@ fn address(world: &World, ip: &str) -> Value {
         "ip": if ip.contains(':') { format!("{ip}/64") } else { ip.to_owned() },
         "type": if ip.contains(':') { "ipv6" } else { "ipv4" },
         "server": found.owner,
+        "home_location": { "name": "fsn1", "network_zone": "eu-central" },
         "blocked": false,
         "protection": { "delete": false },
         "labels": {},
@@ -146,6 +150,10 @@ fn metadata_of_101(_: &mut World, asked: &Asked) -> Reply {
 
 pub(crate) fn metadata_of_102(_: &mut World, asked: &Asked) -> Reply {
     metadata(asked, 102)
+}
+
+pub(crate) fn metadata_of_103(_: &mut World, asked: &Asked) -> Reply {
+    metadata(asked, 103)
 }
 
 fn metadata(asked: &Asked, me: u64) -> Reply {

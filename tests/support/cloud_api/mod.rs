@@ -2,6 +2,7 @@
 //! spoken to in a cloud's own words, and everything that goes wrong on a real one.
 
 pub(crate) mod digitalocean;
+pub(crate) mod ec2;
 pub(crate) mod hetzner;
 mod power;
 mod wire;
@@ -26,6 +27,10 @@ pub(crate) struct World {
     pub(crate) latency: usize,
     /// Every action ends without success.
     pub(crate) actions_fail: bool,
+    /// The machines in another region than the addresses.
+    pub(crate) abroad: Vec<u64>,
+    /// The token may only read.
+    pub(crate) read_only: bool,
     /// What goes wrong next; each is used once, by the first request that fits.
     pub(crate) faults: Vec<Fault>,
     /// Every request, as `METHOD /path`.

@@ -19,8 +19,18 @@ pub(crate) fn droplets(world: &mut World, asked: &Asked) -> Option<Reply> {
         ("GET", ["v2", "droplets", id]) => json!({ "droplet": known(world, id).map(|id| shown_droplet(world, id))? }),
         ("GET", ["v2", "droplets", id, "actions"]) => {
             let machine = known(world, id)?;
+            // Oldest first: the description promises no order.
             let ids = orders(world, machine);
-            json!({ "actions": ids.into_iter().map(|id| digitalocean::shown(world, id)).collect::<Vec<_>>() })
+            let (size, page) = (
+                number(&asked.query, "per_page=").unwrap_or(20),
+                number(&asked.query, "page=").unwrap_or(1),
+            );
+            let shown = ids
+                .iter()
+                .skip((page - 1) * size)
+                .take(size)
+                .map(|id| digitalocean::shown(world, *id));
+            json!({ "actions": shown.collect::<Vec<_>>(), "meta": { "total": ids.len() } })
         }
         ("POST", ["v2", "droplets", id, "actions"]) => {
             let machine = known(world, id)?;
@@ -73,16 +83,18 @@ pub(crate) fn servers(world: &mut World, asked: &Asked) -> Option<Reply> {
     Some(Reply::json(200, &body))
 }
 
-/// One machine on each page, to be sure that all pages are read; all with a name on one.
+fn number(query: &str, name: &str) -> Option<usize> {
+    query.split('&').find_map(|pair| pair.strip_prefix(name)?.parse().ok())
+}
+
+/// One machine on each page, to be sure that all pages are read.
 fn page(world: &World, query: &str, shown: fn(&World, u64) -> Value) -> (Vec<Value>, bool) {
-    let value = |name: &str| query.split('&').find_map(|pair| pair.strip_prefix(name));
-    if let Some(name) = value("name=") {
-        let named = world.machines.iter().filter(|(_, machine)| machine.name == name);
-        return (named.map(|(id, _)| shown(world, *id)).collect(), false);
-    }
-    let page: usize = value("page=").map_or(1, |text| text.parse().unwrap());
-    let found = world.machines.keys().skip(page - 1).take(1);
-    (found.map(|id| shown(world, *id)).collect(), page < world.machines.len())
+    let name = query.split('&').find_map(|pair| pair.strip_prefix("name="));
+    let mut ids = Vec::from_iter(world.machines.keys().copied());
+    ids.retain(|id| name.is_none_or(|name| world.machines[id].name == name));
+    let page = number(query, "page=").unwrap_or(1);
+    let found = ids.iter().skip(page - 1).take(1);
+    (found.map(|id| shown(world, *id)).collect(), page < ids.len())
 }
 
 /// Time passes with every look at a machine, too.
@@ -122,5 +134,6 @@ fn shown_server(world: &World, id: u64) -> Value {
         "name": machine.name,
         "status": if machine.on { "running" } else { "off" },
         "locked": is_busy(world, id),
+        "location": { "network_zone": if world.abroad.contains(&id) { "us-east" } else { "eu-central" } },
     })
 }
