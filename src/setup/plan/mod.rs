@@ -3,6 +3,7 @@
 pub(super) mod access;
 pub(super) mod change;
 pub(super) mod checks;
+mod cloud;
 mod drill;
 mod dual_primary;
 pub(super) mod files;
@@ -19,6 +20,8 @@ mod vip;
 mod vip_steps;
 pub(super) mod warnings;
 
+#[cfg(test)]
+mod cloud_tests;
 #[cfg(test)]
 mod dual_primary_tests;
 #[cfg(test)]
