@@ -26,7 +26,7 @@ use std::path::PathBuf;
 use support::{Call, agent, scratch, unique};
 use tempfile::TempDir;
 
-const AGENTS: [&str; 2] = ["mysql", "floating-ip"];
+const AGENTS: [&str; 3] = ["mysql", "dual-primary", "floating-ip"];
 const NOBODY: u32 = 65534;
 
 /// A resource of the database agent whose server does not run. Its data directory does not exist either.

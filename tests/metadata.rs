@@ -15,7 +15,7 @@ use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 use support::{agent, called, program, run, scratch};
 
-const AGENTS: [&str; 2] = ["mysql", "floating-ip"];
+const AGENTS: [&str; 3] = ["mysql", "dual-primary", "floating-ip"];
 /// Where the Debian package puts the DTD; ocf-tester goes there to validate.
 const DTD_DIRECTORY: &str = "/usr/share/resource-agents";
 /// From the package pcs. Pacemaker's own packages have this schema only since Debian 13.

@@ -206,6 +206,7 @@ file_key_management_filekey = s3cret
 snmp: community=s3cret
 https://root:s3cret@board.example/redfish
 <recipient id="a" value="https://hooks.example/s3cret"/>
+Setting baton-db-conflict-rows[n1] in status: (unset) -> ["n1: id=1, note='s3cret'"]
 ünïcode-passwört: passwort=x token=s3cret"#;
 
     #[test]

@@ -240,4 +240,13 @@ fn block_replication(nodes: &Nodes, writers: &Writers) {
     writers.await_commits("n1");
     nodes.type_there("nft delete table ip block");
     await_pair(nodes, writers);
+    for node in BOTH {
+        let log = nodes
+            .sh(node, "grep 'dual-primary(' /var/log/pacemaker/pacemaker.log")
+            .stdout;
+        assert!(
+            !log.contains("did not stop in time") && !log.contains("rebuild"),
+            "{log}"
+        );
+    }
 }

@@ -16,6 +16,15 @@ tests:
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[10m])', eval_time: 10m, exp_samples: []}
 
+  - name: two primaries that are meant to be
+    interval: 15s
+    input_series:
+      - {series: 'baton_cluster_dual_primary{job="baton",resource="db",node="n1"}', values: 1x40}
+      - {series: 'baton_role{job="baton",resource="db",node="n1",role="primary"}', values: 1x40}
+      - {series: 'baton_role{job="baton",resource="db",node="n2",role="primary"}', values: 1x40}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[10m])', eval_time: 10m, exp_samples: []}
+
   - name: problems of the whole cluster fire once
     interval: 15s
     input_series:

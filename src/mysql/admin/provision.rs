@@ -79,7 +79,7 @@ pub(crate) struct Room {
     pub(crate) used: u64,
 }
 
-fn config_of(parameters: &Parameters) -> Result<Config> {
+pub(in crate::mysql) fn config_of(parameters: &Parameters) -> Result<Config> {
     let resource = Resource {
         id: "db".to_owned(),
         parameters: parameters.clone(),

@@ -82,6 +82,12 @@ impl Server {
         !self.read_only && self.waits_for_peer() && self.semi_sync.clients > 0 && self.replicates()
     }
 
+    /// A restored MySQL server cannot get its own transactions back. A writable one only seems to lack some, because it has
+    /// written more since it was observed.
+    fn would_skip_own(&self, peer: &Server) -> bool {
+        self.read_only && self.skips_own_transactions && self.lost_own(&peer.gtids)
+    }
+
     /// The error, if the applier has stopped at a duplicate or a missing row.
     pub(super) fn conflict(&self) -> Option<&ThreadError> {
         let link = self.link.as_ref().filter(|link| link.applier == Thread::Stopped)?;
@@ -114,7 +120,7 @@ fn may_open(view: &View) -> bool {
 }
 
 fn replication_step(server: &Server, peer: &Server) -> Option<Step> {
-    if server.skips_own_transactions && server.lost_own(&peer.gtids) || server.gtid_problem().is_some() {
+    if server.would_skip_own(peer) || server.gtid_problem().is_some() {
         return None;
     }
     let Some(link) = &server.link else {
@@ -313,7 +319,7 @@ fn applier_problem(link: &Link, server: &Server, name: &str) -> Option<Condition
 
 fn beside_running_peer(view: &View, peer: &Server) -> Option<Condition> {
     let (server, name) = (&view.server, &view.peer_name);
-    if server.skips_own_transactions && server.lost_own(&peer.gtids) {
+    if server.would_skip_own(peer) {
         return Some(Reason::LostOwnTransactions(name.clone()).condition());
     }
     let link = server.link.as_ref().filter(|_| !server.receives());

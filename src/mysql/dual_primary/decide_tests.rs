@@ -154,6 +154,18 @@ fn a_stopped_receiver_is_restarted_without_deleting_a_backlog() {
 }
 
 #[test]
+fn only_a_read_only_server_can_have_lost_its_own_transactions() {
+    let with = |history| Server {
+        gtids: gtids(history, "", ""),
+        skips_own_transactions: true,
+        ..paired()
+    };
+    let cure = |own| diagnose(&view(own, running(with("2-2-9")))).and_then(|condition| condition.cure);
+    assert_eq!(cure(with("2-2-8")), None);
+    assert_eq!(cure(read_only(with("2-2-8"))), Some(Cure::Rebuild));
+}
+
+#[test]
 fn of_two_disconnected_nodes_one_gives_way_first() {
     let cut_off = with_threads(paired(), Thread::Connecting, Thread::Running);
     let gives_way = |name, peer, seconds| {

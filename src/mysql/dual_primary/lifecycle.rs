@@ -10,8 +10,9 @@ use crate::mysql::config::Config;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::node::{ClusterState, LocalServer};
 use crate::mysql::reseed::{self, give};
+use crate::mysql::server::stop_replication::aborting_workers;
 use crate::mysql::server::{daemon, datadir, launch, owner, unit};
-use crate::mysql::state::{FailedAction, Liveness};
+use crate::mysql::state::{Answer, FailedAction, Liveness, Seen};
 use crate::ocf::env::Context;
 use crate::ocf::notify::Moment;
 use crate::ocf::params::Strictness;
@@ -117,15 +118,12 @@ pub(super) fn stop(context: &Context) -> Result<Outcome> {
         warn(node.publish_writable(None));
     }
     if let Liveness::Running(process) = daemon::find(datadir)? {
-        if let Some(node) = node.as_ref().filter(|_| !process.is_frozen()) {
-            match leave_pair(node) {
-                // Its shutdown would hang as well, while the peer's commits wait.
-                Err(error) if matches!(error.cause(), Error::Timeout { .. } | Error::Silent { .. }) => {
-                    log::error(&format!("{error}: killing the server"));
-                    daemon::kill(datadir, context.deadline)?;
-                }
-                other => warn(other),
-            }
+        if let Some(node) = node.as_ref().filter(|_| !process.is_frozen())
+            && let Err(error) = leave_pair(node)
+        {
+            // Its shutdown would hang as well, while the peer's commits wait.
+            log::error(&format!("{error}: killing the server"));
+            daemon::kill(datadir, context.deadline)?;
         }
         log::phase("stop server", || daemon::stop(datadir, context.deadline))?;
     }
@@ -139,11 +137,19 @@ pub(super) fn stop(context: &Context) -> Result<Outcome> {
 
 /// Makes the server read-only, and then lets the peer continue alone.
 fn leave_pair(node: &Node<'_>) -> Result<()> {
-    let mut database = node.connect()?;
-    if !database.observe()?.fully_read_only {
-        node.host.make_read_only()?;
-        database = node.connect()?;
+    let server = match node.host.look(node.config.hang_timeout)? {
+        Seen::Running(_, Answer::Server(server)) => server,
+        Seen::Running(process, Answer::Silent(how)) if process.listens_on(&node.config.socket) => {
+            return Err(Error::State(how));
+        }
+        // It refuses the agent, or is still starting: an ordinary shutdown works.
+        Seen::Running(..) | Seen::Absent => return Ok(()),
+    };
+    if !server.fully_read_only {
+        // The applier's commits may be waiting for a peer that is unreachable.
+        aborting_workers(node.config, || node.host.make_read_only())?;
     }
+    let mut database = node.connect()?;
     database.end_sessions(&[])?;
     database.disable_semi_sync()?;
     let told = node.cluster.set_private(&node.stopping_attribute(), "1");

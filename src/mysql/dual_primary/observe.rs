@@ -61,7 +61,11 @@ fn peer(node: &Node<'_>, server: &Server) -> Result<(String, Peer)> {
         Peer::Stopped
     } else {
         match observe::remote(node.config, name, ASK) {
-            Ok(server) => Peer::Running(Box::new(server)),
+            Ok(mut peer) => {
+                // This node may have received commits that are still waiting there.
+                peer.gtids.add(&peer.binlog_position);
+                Peer::Running(Box::new(peer))
+            }
             Err(_) if is_down => Peer::Stopped,
             Err(error) => Peer::Unreachable {
                 error: error.cause().to_string(),

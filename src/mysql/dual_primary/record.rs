@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
+use crate::mysql::admin::provision::{self, Parameters};
 use crate::mysql::agent::host::directory;
 use crate::mysql::config::{self, Config};
 use crate::mysql::dialect::rescue::Rescue;
@@ -60,8 +61,8 @@ pub(crate) fn remove(instance: &str) -> Result<()> {
 }
 
 /// For the node whose data a new pair starts with.
-pub(crate) fn declare_complete(resource: &Resource, own_name: &str) -> Result<()> {
-    write(&resource.id, &config::of(resource, own_name, LIMIT)?.1)
+pub(crate) fn declare_complete(instance: &str, parameters: &Parameters) -> Result<()> {
+    write(instance, &provision::config_of(parameters)?)
 }
 
 /// Applies what the lost peer has left in the relay log, and declares this node complete.

@@ -9,7 +9,6 @@ use ipnet::IpNet;
 use super::files as written;
 use super::pacemaker;
 use crate::alerts::store::ledger_file;
-use crate::cluster::configuration::Resource;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
 use crate::floating_ip;
@@ -55,16 +54,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         },
         Change::ReloadCertificate(parameters) => provision::reload_certificate(parameters),
         Change::Tune => Tuning::look(resource, node)?.write(),
-        Change::DeclareComplete(parameters) => {
-            let parameters = parameters.clone();
-            record::declare_complete(
-                &Resource {
-                    parameters,
-                    ..default_resource()
-                },
-                node,
-            )
-        }
+        Change::DeclareComplete(parameters) => record::declare_complete(&resource.id, parameters),
         Change::CreateAdmin(parameters, login) => provision::create_admin(parameters, login.as_ref()),
         Change::DropAdmin(parameters) => provision::drop_admin(parameters),
         Change::CreateAccounts => provision::create_replication_accounts(&pacemaker::context()?.resource.parameters),
