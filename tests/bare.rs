@@ -13,6 +13,8 @@
 mod addresses;
 #[path = "bare/backup.rs"]
 mod backup;
+#[path = "bare/cloud.rs"]
+mod cloud;
 #[path = "bare/data.rs"]
 mod data;
 #[path = "bare/existing.rs"]
