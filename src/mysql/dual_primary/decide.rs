@@ -127,8 +127,12 @@ fn replication_step(server: &Server, peer: &Server) -> Option<Step> {
         return Some(Step::Attach);
     };
     let backlog = server.gtids.pending();
+    // Replication was started by hand, or by `baton accept-loss`.
+    if !server.semi_sync.replica_enabled && peer.gtids.covers(&backlog) {
+        return Some(Step::Attach);
+    }
     // A new position would skip transactions whose acknowledgement the peer is waiting for.
-    let may_resume = peer.waits_for_peer() && server.semi_sync.replica_enabled && link.receiver_error.is_none();
+    let may_resume = peer.waits_for_peer() && link.receiver_error.is_none();
     match (link.receiver, link.applier) {
         (Thread::Stopped, _) if may_resume && peer.gtids.covers(&backlog) => Some(Step::StartReceiver),
         (Thread::Stopped, Thread::Stopped) => Some(Step::Attach),

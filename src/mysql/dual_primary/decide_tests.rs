@@ -154,6 +154,13 @@ fn a_stopped_receiver_is_restarted_without_deleting_a_backlog() {
 }
 
 #[test]
+fn replication_without_acknowledgements_is_restarted() {
+    let mut own = not_waiting(paired());
+    own.semi_sync.replica_enabled = false;
+    assert_eq!(next_step(&view(own, running(server()))), Some(Step::Attach));
+}
+
+#[test]
 fn only_a_read_only_server_can_have_lost_its_own_transactions() {
     let with = |history| Server {
         gtids: gtids(history, "", ""),
