@@ -71,7 +71,7 @@ put  = set -e; for file in $(2); do install -m $(1) $$file $(3)/.new; mv -fT $(3
 link = ln -sfr $(SBIN)/baton $(dir $(1)).new && mv -fT $(dir $(1)).new $(1)
 
 install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pages, examples, docs and licence notices under DESTDIR
-	install -d $(SBIN) $(AGENTS) $(UNITS) $(SHARE)/baton/ocf-metadata $(SHARE)/baton/hooks $(DOC)/docs $(DOC)/crm-examples
+	install -d $(SBIN) $(AGENTS) $(UNITS) $(SHARE)/baton/ocf-metadata $(SHARE)/baton/hooks $(SHARE)/baton/web $(DOC)/docs $(DOC)/crm-examples
 	$(call put,755,$(BINARY),$(SBIN))
 	$(call link,$(AGENTS)/mysql)
 	$(call link,$(AGENTS)/floating-ip)
@@ -81,6 +81,7 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	$(call put,644,packaging/haproxy.cfg packaging/prometheus-rules.yml,$(SHARE)/baton)
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
 	$(call put,755,packaging/hooks/*,$(SHARE)/baton/hooks)
+	$(call put,644,packaging/web/*,$(SHARE)/baton/web)
 	$(call put,644,README.md CHANGELOG.md LICENSE $(NOTICES) $(RUST_NOTICES),$(DOC))
 	$(call put,644,docs/*.md docs/*.svg docs/*.png,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)

@@ -73,6 +73,8 @@ impl Container {
             .expect(0);
         container.copy(&format!("{ROOT}/tests/fixtures/tls"), "/certificates");
         container.sh(FILES).expect(0);
+        // Pacemaker describes a systemd resource only if it can connect to D-Bus.
+        container.sh("mkdir -p /run/dbus; dbus-daemon --system").expect(0);
         container
     }
 
@@ -87,6 +89,11 @@ impl Container {
     /// Loads an example into an empty configuration; returns the configuration and what the tools said.
     fn load(&self, example: &str) -> (String, Vec<String>) {
         self.sh(EMPTY).expect(0);
+        // These examples are added to a cluster that has a database.
+        if example.starts_with("web-") {
+            self.sh("CIB_file=/tmp/cib.xml crm configure load update /examples/two-nodes.crm")
+                .expect(0);
+        }
         let loaded = match example.rsplit_once('.') {
             Some((_, "crm")) => self.sh(&format!(
                 "printf '%s\n' configure 'load update /examples/{example}' verify commit | CIB_file=/tmp/cib.xml crm -f -"
