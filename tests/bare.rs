@@ -23,6 +23,8 @@ mod failures;
 mod hooks;
 #[path = "bare/members.rs"]
 mod members;
+#[path = "bare/migration.rs"]
+mod migration;
 #[path = "bare/monitoring.rs"]
 mod monitoring;
 mod support;
@@ -32,6 +34,8 @@ mod systemd;
 mod typed;
 #[path = "bare/used.rs"]
 mod used;
+#[path = "bare/web.rs"]
+mod web;
 
 use std::fs::File;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! Servers that somebody has made highly available in another way.
+//! Servers that somebody has made highly available in another way. The baton commands are those of docs/migration.md.
 
 use super::failures::{BROKEN, FIXED};
 use super::*;
@@ -27,8 +27,9 @@ fn a_pair_with_keepalived_becomes_a_cluster() {
     nodes.start_client();
     nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
     nodes.wait_for_writes();
+    let [setup] = migration::prepare(&nodes, &["n1", "n2"], "keepalived");
     nodes.sh("n1", BROKEN).expect(0);
-    nodes.type_there(&format!("{}; [ $? = 2 ] && {FIXED}", nodes.setup(2)));
+    nodes.type_there(&format!("({setup}); [ $? = 2 ] && {FIXED}"));
     nodes.wait_for_writes();
     for node in ["n1", "n2"] {
         nodes
@@ -38,7 +39,7 @@ fn a_pair_with_keepalived_becomes_a_cluster() {
             )
             .expect(0);
     }
-    nodes.type_there(&nodes.setup(2));
+    nodes.type_there(&setup);
     nodes.wait_for_writes();
     eprintln!("writes interrupted for {:?}", nodes.longest_gap());
     for node in ["n1", "n2"] {
@@ -109,9 +110,9 @@ fn adopt(configuration: &str) -> Nodes {
     let told = nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(2)));
     assert!(told.contains("--adopt"), "{told}");
 
-    let adopt = nodes.setup(2).replace("n1 n2 --address $VIP/24", "--adopt");
+    let [adopt] = migration::prepare(&nodes, &["n1", "n2"], "Pacemaker with a promotable clone");
     nodes.sh("n1", BROKEN).expect(0);
-    let told = words(&nodes.type_there(&format!("{adopt}; [ $? = 2 ]")));
+    let told = words(&nodes.type_there(&format!("({adopt}); [ $? = 2 ]")));
     assert!(told.contains("All nodes were rolled back"), "{told}");
     nodes.until(
         "n1",

@@ -1,0 +1,199 @@
+//! Runs the commands of docs/migration.md. `existing.rs` runs those for keepalived and for a promotable clone.
+
+use super::existing::OTHER_CLUSTER;
+use super::*;
+
+const PAGE: &str = include_str!("../../docs/migration.md");
+
+/// The code blocks between a heading of the manual and the next one, as scripts for the lab that ask no questions.
+pub(super) fn scripts<const N: usize>(nodes: &Nodes, page: &str, heading: &str) -> [String; N] {
+    let (_, section) = page.split_once(&format!("\n## {heading}\n")).unwrap();
+    let section = section.split("\n## ").next().unwrap();
+    let mut scripts = Vec::new();
+    for block in section.split("```").skip(1).step_by(2) {
+        let mut script = "set -e; export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1".to_owned();
+        for line in block.lines().skip(1) {
+            script += &format!("\n{}", in_lab(nodes, line));
+            if line.starts_with("baton setup") && !line.contains("--without-drill") {
+                script += " --without-drill";
+            }
+            if line.starts_with("baton setup") || line.starts_with("baton switchover") {
+                script += " --yes";
+            }
+        }
+        scripts.push(script);
+    }
+    scripts.try_into().unwrap()
+}
+
+/// Replaces the manual's host names and addresses.
+pub(super) fn in_lab(nodes: &Nodes, text: &str) -> String {
+    let text = text.replace("192.0.2.100", &format!("{}.100", nodes.net));
+    let text = text.replace("192.0.2.", &format!("{}.1", nodes.net));
+    text.replace("web1", "n1").replace("web2", "n2").replace("web3", "n3")
+}
+
+/// The result of the tutorial's step 4.
+pub(super) fn write_fence_file(nodes: &Nodes, device: &str) {
+    nodes.type_there(&format!(
+        "install -d -m 700 /etc/baton && echo '{device}' | install -m 600 /dev/stdin /etc/baton/fence-devices"
+    ));
+}
+
+/// Follows the page's first section. Returns the scripts of the section with this heading.
+pub(super) fn prepare<const N: usize>(nodes: &Nodes, names: &[&str], heading: &str) -> [String; N] {
+    write_fence_file(nodes, &nodes.fence_device(names));
+    let [remove_filters] = scripts(nodes, PAGE, "Before you start");
+    for node in names {
+        nodes.sh(node, &remove_filters).expect(0);
+    }
+    scripts(nodes, PAGE, heading)
+}
+
+/// Follows the page's last section, and then crashes the primary.
+fn check_cluster(nodes: &Nodes, client: &str) {
+    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
+    let [afterwards] = scripts(nodes, PAGE, "Afterwards");
+    nodes.type_there(&afterwards);
+    nodes.until("n1", "baton status");
+    a_failover_loses_nothing(nodes, client);
+}
+
+/// Interleaved keys, filters and skipped errors, as master-master guides have them.
+const MASTER_MASTER: &str = r#"
+    set -e
+    number=$(hostname | tr -d n)
+    printf '%s\n' [mariadbd] server-id=$number log_bin=binlog skip_name_resolve=1 'bind-address=*' 'binlog_do_db = shop' \
+        replicate-do-db=shop slave-skip-errors=1062 auto_increment_increment=2 auto_increment_offset=$number \
+        >/etc/mysql/mariadb.conf.d/70-own.cnf
+    systemctl restart mariadb
+    mariadb --execute "CREATE USER copy@'%' IDENTIFIED BY 'copy'; GRANT REPLICATION SLAVE ON *.* TO copy@'%'""#;
+/// By file position, and with a delay, so that the page's commands have something to wait for.
+const FOLLOW_PEER: &str = r#"
+    peer=n$((3 - $(hostname | tr -d n)))
+    set -- $(ssh $peer "mariadb -Ne 'SHOW MASTER STATUS'")
+    mariadb --execute "CHANGE MASTER TO MASTER_HOST='$peer', MASTER_USER='copy', MASTER_PASSWORD='copy',
+        MASTER_LOG_FILE='$1', MASTER_LOG_POS=$2, MASTER_USE_GTID=no, MASTER_DELAY=5; START SLAVE""#;
+
+fn replicate_both_ways(nodes: &Nodes) {
+    for node in ["n1", "n2"] {
+        nodes.sql(node, &format!("{SHOP}; CREATE TABLE shop.notes (id SERIAL, note TEXT)"));
+    }
+    for node in ["n1", "n2"] {
+        nodes.sh(node, FOLLOW_PEER).expect(0);
+    }
+}
+
+/// Both servers take writes until the migration begins.
+fn migrate_master_master(nodes: &Nodes) {
+    let [catch_up, setup] = prepare(nodes, &["n1", "n2"], "Master-master replication");
+    let notes = "SELECT GROUP_CONCAT(note ORDER BY note) FROM shop.notes";
+    for node in ["n1", "n2"] {
+        nodes.sql(node, "USE shop; INSERT INTO notes (note) VALUES (@@hostname)");
+    }
+    let waited = nodes.type_there(&catch_up);
+    assert!(waited.trim().parse::<u32>().is_ok(), "{waited}");
+    assert_eq!(nodes.sql("n1", notes), "n1,n2\n");
+    nodes.type_there(&setup);
+    nodes.sql("n1", "CREATE DATABASE unfiltered");
+    nodes.until("n2", "mariadb unfiltered --execute 'DO 1'");
+    check_cluster(nodes, "mariadb");
+    assert_eq!(nodes.sql("n2", notes), "n1,n2\n");
+}
+
+#[test]
+#[ignore = "two minutes"]
+fn a_master_master_pair_becomes_a_cluster() {
+    let nodes = Nodes::start(2, "trixie");
+    for node in ["n1", "n2"] {
+        nodes.sh(node, MASTER_MASTER).expect(0);
+    }
+    replicate_both_ways(&nodes);
+    nodes.resume_client("127.0.0.1");
+    migrate_master_master(&nodes);
+}
+
+const PLAIN_CLONE: &str = "crm --force configure load update - <<END
+property stonith-enabled=false
+primitive sql ocf:heartbeat:mysql params binary=/usr/sbin/mariadbd client_binary=mariadb socket=/run/mysqld/mysqld.sock \
+    op start timeout=120s op stop timeout=120s op monitor interval=5s timeout=60s
+clone sql-all sql
+primitive vip ocf:heartbeat:IPaddr2 params ip=$VIP cidr_netmask=24
+colocation vip-with-sql inf: vip sql-all
+location rather-n1 vip 200: n1
+END";
+
+#[test]
+#[ignore = "three minutes"]
+fn a_plain_clone_of_the_mysql_agent_of_heartbeat_is_replaced() {
+    let nodes = Nodes::start(2, "trixie");
+    for node in ["n1", "n2"] {
+        finish(&mut nodes.shell(node, OTHER_CLUSTER));
+    }
+    nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
+    nodes.type_there(PLAIN_CLONE);
+    nodes.until(
+        "n1",
+        "crm_mon --one-shot | grep 'Started: . n1 n2' && ip address | grep $VIP",
+    );
+    replicate_both_ways(&nodes);
+    nodes.resume_client("$VIP");
+    let [adopt] = prepare(&nodes, &["n1", "n2"], "Pacemaker with a promotable clone");
+    let refusal = words(&nodes.type_there(&format!("! ({adopt}) 2>&1")));
+    assert!(refusal.contains("needs exactly one promotable clone"), "{refusal}");
+
+    let [shut_down, start_services] = scripts(&nodes, PAGE, "Pacemaker with a plain clone");
+    for node in ["n2", "n1"] {
+        finish(&mut nodes.shell(node, &shut_down));
+    }
+    nodes.type_there(&start_services);
+    nodes.wait_for_writes();
+    nodes.type_there("grep 'clone sql-all sql' /root/before-baton.crm");
+    migrate_master_master(&nodes);
+}
+
+/// The settings that orchestrator and MHA recommend. Every server starts read-only.
+const MANAGED_SERVER: &str = r#"
+    set -e
+    printf '%s\n' [mysqld] server_id=$(hostname | tr -d n) 'bind_address=*' gtid_mode=ON enforce_gtid_consistency=ON read_only=1 \
+        relay_log_purge=0 report_host=$(hostname) 'plugin_load_add="semisync_source.so;semisync_replica.so"' \
+        rpl_semi_sync_source_enabled=1 rpl_semi_sync_replica_enabled=1 rpl_semi_sync_source_timeout=1000 \
+        >/etc/mysql/mysql.conf.d/zx-own.cnf
+    systemctl restart mysql"#;
+
+/// n2 was the primary until a failover promoted n1, and a script moved the address.
+#[test]
+#[ignore = "four minutes"]
+fn a_mysql_primary_with_replicas_becomes_a_cluster() {
+    let (nodes, names) = (Nodes::start(3, "sid"), ["n1", "n2", "n3"]);
+    let follow = |node: &str, source: &str| {
+        let login = "SOURCE_USER='copy', SOURCE_PASSWORD='copy', SOURCE_SSL=1, SOURCE_AUTO_POSITION=1";
+        let change = format!("CHANGE REPLICATION SOURCE TO SOURCE_HOST='{source}', {login}");
+        nodes.sql(node, &format!("STOP REPLICA; {change}; START REPLICA"));
+    };
+    for node in names {
+        nodes.sh(node, MANAGED_SERVER).expect(0);
+    }
+    let account = "CREATE USER copy@'%' IDENTIFIED BY 'copy'; GRANT REPLICATION SLAVE ON *.* TO copy@'%'";
+    nodes.sql("n2", &format!("{account}; {SHOP}; CREATE DATABASE last"));
+    for node in ["n1", "n3"] {
+        follow(node, "n2");
+        nodes.until(node, "mysql last --execute 'DO 1'");
+    }
+    nodes.sql("n1", "STOP REPLICA; RESET REPLICA ALL; SET GLOBAL read_only = OFF");
+    nodes.type_there("ip address add $VIP/24 dev eth0 label eth0:1");
+    for node in ["n2", "n3"] {
+        follow(node, "n1");
+    }
+    nodes.resume_client("$VIP");
+    for node in ["n2", "n3"] {
+        nodes.until(node, "mysql --execute 'SELECT id FROM shop.orders' | grep -x 1");
+    }
+
+    let [setup] = prepare(&nodes, &names, "orchestrator or MHA");
+    nodes.type_there(&setup);
+    for node in names {
+        assert_eq!(nodes.sql(node, "SELECT @@relay_log_purge"), "1\n", "{node}");
+    }
+    check_cluster(&nodes, "mysql");
+}
