@@ -129,6 +129,8 @@ fn a_plain_clone_of_the_mysql_agent_of_heartbeat_is_replaced() {
     let nodes = Nodes::start(2, "trixie");
     for node in ["n1", "n2"] {
         finish(&mut nodes.shell(node, OTHER_CLUSTER));
+        let interleave = "printf 'auto_increment_increment=2\\nauto_increment_offset=%s\\n' $(hostname | tr -d n)";
+        finish(&mut nodes.shell(node, &format!("{interleave} >>/etc/mysql/mariadb.conf.d/70-own.cnf")));
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
     nodes.type_there(PLAIN_CLONE);
