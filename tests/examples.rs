@@ -45,6 +45,7 @@ impl Container {
             "run",
             "--detach",
             "--rm",
+            "--network=none",
             "--name",
             &container.0,
             "--entrypoint",

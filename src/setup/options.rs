@@ -341,7 +341,8 @@ fn adoptable_resource(configuration: &Configuration) -> Result<Resource> {
     }
     let (agents, count) = (ADOPTABLE_AGENTS.join(" or "), found.len());
     Err(Error::State(format!(
-        "--adopt needs exactly one promotable clone of {agents}, but this cluster has {count}"
+        "--adopt needs exactly one promotable clone of {agents}, but this cluster has {count}. For a plain clone, see \
+         docs/migration.md"
     )))
 }
 

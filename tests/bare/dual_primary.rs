@@ -187,7 +187,14 @@ fn boot_alone(nodes: &Nodes, node: &str, peer: &str) {
 fn maintain_and_recover(flavour: &str) {
     let (nodes, mut writers) = pair(flavour, "--without-address");
     let findings = nodes.sh("n1", "baton doctor").stdout;
-    for unfounded in ["Critical", "promot", "gtid_domain_id", "auto_increment"] {
+    for unfounded in [
+        "Critical",
+        "promot",
+        "gtid_domain_id",
+        "auto_increment",
+        "priority",
+        "scheduler",
+    ] {
         assert!(!findings.contains(unfounded), "{findings}");
     }
     nodes.type_there("baton restart --yes");

@@ -5,6 +5,7 @@
 use super::Seen;
 use super::finding::Finding;
 use super::resource::set_meta;
+use crate::cluster::configuration::Resource;
 use crate::cluster::votes::Votes;
 use crate::context::ClusterContext;
 
@@ -49,7 +50,15 @@ fn split(context: &ClusterContext) -> Vec<Finding> {
         found.push(Finding::degraded(text).fix(&fix));
     }
     let priority = context.resource.meta.get("priority").map(String::as_str);
-    if !is_set(priority.or(context.configuration.default_of("rsc_defaults", "priority"))) {
+    if context.resource.is_dual_primary() {
+        // A clone without roles gives both nodes the same priority.
+        let breaks_tie = |it: &Resource| it.id == it.top && is_set(it.meta.get("priority").map(String::as_str));
+        if !context.configuration.resources().iter().any(breaks_tie) {
+            let text = "no single resource has a priority, so both nodes may fence each other at the same time: see \
+                        crm-examples/dual-primary.crm";
+            found.push(Finding::degraded(text));
+        }
+    } else if !is_set(priority.or(context.configuration.default_of("rsc_defaults", "priority"))) {
         let text = "the database resource has no priority, so priority-fencing-delay cannot favor the primary's node";
         found.push(Finding::degraded(text).fix(&set_meta(context, "priority", "1")));
     }

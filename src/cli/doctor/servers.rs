@@ -27,9 +27,11 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     found.extend(differing(&versions.collect::<Vec<_>>()));
     let mut examined = overview.examine();
     if seen.context.resource.is_dual_primary() {
-        // The agent checks that it differs.
         for one in &mut examined {
-            one.variables.remove("auto_increment_offset");
+            // The agent checks that the offsets differ, and runs events on the first node only.
+            if one.variables.remove("auto_increment_offset").as_deref() != Some("1") {
+                one.variables.remove("event_scheduler");
+            }
         }
     } else {
         found.extend(several_domains(overview));

@@ -26,16 +26,16 @@ const MARIADB: [Setting; 4] = [
     // Copies of the data arrive there, and programs such as mariadb-upgrade fail at a schema of that name.
     ("ignore_db_dirs", ".baton"),
 ];
-const MYSQL: [Setting; 7] = [
+const MYSQL: [Setting; 9] = [
     ("gtid_mode", "ON"),
     ("enforce_gtid_consistency", "ON"),
     ("log_replica_updates", "ON"),
     ("replica_preserve_commit_order", "ON"),
     // The agent loads the plugins itself. They are named here for a server that is started outside the cluster.
-    (
-        "plugin_load_add",
-        "semisync_source.so;semisync_replica.so;mysql_clone.so",
-    ),
+    // One line each, because the server skips the rest of a list at a plugin that another option file has loaded.
+    ("plugin_load_add", "semisync_source.so"),
+    ("plugin_load_add", "semisync_replica.so"),
+    ("plugin_load_add", "mysql_clone.so"),
     // The old plugins would conflict with them.
     ("loose_rpl_semi_sync_master", "OFF"),
     ("loose_rpl_semi_sync_slave", "OFF"),

@@ -79,7 +79,8 @@ impl Server {
 
     /// In this state there is nothing to do, and no need to ask Pacemaker or the peer.
     pub(super) fn is_paired(&self) -> bool {
-        !self.read_only && self.waits_for_peer() && self.semi_sync.clients > 0 && self.replicates()
+        let is_source = self.waits_for_peer() && self.semi_sync.clients > 0;
+        !self.read_only && is_source && self.replicates() && self.semi_sync.replica_enabled
     }
 
     /// A restored MySQL server cannot get its own transactions back. A writable one only seems to lack some, because it has

@@ -155,8 +155,9 @@ fn a_stopped_receiver_is_restarted_without_deleting_a_backlog() {
 
 #[test]
 fn replication_without_acknowledgements_is_restarted() {
-    let mut own = not_waiting(paired());
+    let mut own = paired();
     own.semi_sync.replica_enabled = false;
+    assert!(paired().is_paired() && !own.is_paired());
     assert_eq!(next_step(&view(own, running(server()))), Some(Step::Attach));
 }
 
