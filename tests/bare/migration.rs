@@ -113,6 +113,31 @@ fn a_master_master_pair_becomes_a_cluster() {
     migrate_master_master(&nodes);
 }
 
+#[test]
+#[ignore = "two minutes"]
+fn a_master_master_pair_stays_writable_on_both_nodes() {
+    let (nodes, names) = (Nodes::start(2, "trixie"), ["n1", "n2"]);
+    let insert_on_both = || {
+        for node in names {
+            nodes.sql(node, "USE shop; INSERT INTO notes (note) VALUES (@@hostname)");
+        }
+    };
+    for node in names {
+        nodes.sh(node, MASTER_MASTER).expect(0);
+    }
+    replicate_both_ways(&nodes);
+    let [catch_up, setup] = prepare(&nodes, &names, "Master-master replication");
+    insert_on_both();
+    nodes.type_there(&catch_up);
+    nodes.type_there(&format!("{setup} --dual-primary"));
+    insert_on_both();
+    let notes = "SELECT GROUP_CONCAT(note ORDER BY note) FROM shop.notes";
+    for node in names {
+        nodes.until(node, &format!("mariadb --execute '{notes}' | grep -x n1,n1,n2,n2"));
+    }
+    nodes.until("n1", "baton status");
+}
+
 const PLAIN_CLONE: &str = "crm --force configure load update - <<END
 property stonith-enabled=false
 primitive sql ocf:heartbeat:mysql params binary=/usr/sbin/mariadbd client_binary=mariadb socket=/run/mysqld/mysqld.sock \
