@@ -136,6 +136,12 @@ pub(super) fn predict(
             let reason = "this node cannot read the agents' reports; run `baton status` on another node";
             return without_successor(Outcome::Unknown, reason.to_owned());
         }
+        let mut members = candidates.iter().filter_map(|it| overview.member(&it.node));
+        if let Some(Member { node, .. }) = members.find(|member| member.has_untracked_relay_log()) {
+            let reason =
+                format!("{node} runs an older version of baton, which does not track its relay log; upgrade it");
+            return without_successor(Outcome::Unknown, reason);
+        }
         let reason = match (candidates.first(), primary) {
             (Some(it), _) => format!(
                 "{} cannot be promoted: {}",

@@ -197,6 +197,15 @@ fn a_broken_replica_that_still_counts_makes_the_outcome_unknown() {
 }
 
 #[test]
+fn an_agent_that_does_not_track_its_relay_log_makes_the_outcome_unknown() {
+    for nodes in [PAIR, THREE] {
+        let failover = with_faults(nodes, &[(1, Fault::OldAgent)]).failover;
+        assert_eq!(failover.outcome, Outcome::Unknown);
+        assert!(failover.reason.unwrap().starts_with("n2 runs an older version"));
+    }
+}
+
+#[test]
 fn what_holds_pacemaker_back_makes_a_failover_impossible() {
     let stopped = "<meta_attributes><nvpair name='target-role' value='Stopped'/></meta_attributes>";
     let ban = "<constraints><rsc_location rsc='db-clone' role='Promoted' node='n2' score='-INFINITY'/></constraints>";

@@ -10,7 +10,7 @@ use crate::mysql::decide::score;
 pub(crate) use crate::mysql::decide::takeover::Takeover;
 use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
-use crate::mysql::state::{AckerStatus, Epoch, Link, Server, Thread, ThreadError};
+use crate::mysql::state::{AckerStatus, Epoch, Link, RelayLog, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
     ActionFailure, Backlog, Condition, ConditionKind, Cure, DiskUsage, FailedAction, Hook, HookFailure,
     LongTransaction, Notices,
@@ -316,6 +316,16 @@ impl Member {
 
     pub(crate) fn is_quarantined(&self) -> bool {
         self.condition.as_ref().is_some_and(|condition| condition.quarantined)
+    }
+
+    /// Whether its agent is of the first release of format 2, which counts no relay log deletions on MySQL. It always notes 0,
+    /// so its record cannot be compared with the server.
+    pub(crate) fn has_untracked_relay_log(&self) -> bool {
+        let (Ok(server), Some(status)) = (&self.server, &self.status) else {
+            return false;
+        };
+        let is_untracked = |noted: &RelayLog| noted.marks == [0].into() && !server.still_has(noted);
+        status.generation.is_none() && status.acker.relay_log.as_ref().is_some_and(is_untracked)
     }
 
     fn has_skipped(&self) -> bool {

@@ -20,6 +20,8 @@ pub(crate) enum Fault {
     GlobalLock,
     Lagging,
     NoSemiSyncClient,
+    /// The agent of commit 962509e, on MySQL.
+    OldAgent,
     ReadOnly,
     /// Seen from another node.
     Silent,
@@ -82,6 +84,11 @@ impl Member {
             (Fault::ApplierBlocked, _) => self.condition = Some(Reason::ApplierBlocked("rows".to_owned()).condition()),
             (Fault::GlobalLock, _) => self.condition = Some(Reason::WritesLocked.condition()),
             (Fault::NoSemiSyncClient, _) => server.semi_sync.clients = 0,
+            (Fault::OldAgent, _) => {
+                server.relay_log.marks = [2].into();
+                let noted = self.status.as_mut().unwrap().acker.relay_log.as_mut();
+                noted.unwrap().marks = [0].into();
+            }
             (Fault::ReadOnly, _) => server.read_only = true,
             (Fault::ApplierFailed, Some(link)) => {
                 (link.applier, link.applier_error) = (Thread::Stopped, error(1062, "Duplicate entry"));
