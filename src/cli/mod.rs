@@ -159,12 +159,12 @@ enum Command {
     /// Replace a node's data with a copy from another node, which stays online
     Rebuild(rebuild::Options),
     /// Fix a duplicate-key error, errant transactions that changed no rows, unreadable state, or a write conflict
+    #[command(group = clap::ArgGroup::new("target").args(["node", "keep"]).required(true))]
     Repair {
         /// The node to repair
-        #[arg(required_unless_present = "keep")]
         node: Option<String>,
         /// With two primaries: resolve write conflicts by keeping the rows of this node
-        #[arg(long, value_name = "NODE", conflicts_with = "node")]
+        #[arg(long, value_name = "NODE")]
         keep: Option<String>,
         #[command(flatten)]
         consent: Consent,
