@@ -84,6 +84,24 @@ fn replicate_both_ways(nodes: &Nodes) {
     }
 }
 
+/// What an administrator sees who has skipped the page's first section.
+fn check_filters_are_reported(nodes: &Nodes) {
+    let dry_run = format!("{} --data-from n1 --dry-run", nodes.setup(2));
+    let refusal = words(&nodes.type_there(&format!("{dry_run}; [ $? = 1 ]")));
+    assert_eq!(
+        refusal.matches("filters: replicate_do_db = shop").count(),
+        2,
+        "{refusal}"
+    );
+    for node in ["n1", "n2"] {
+        nodes.sh(node, "sed -i /^replicate/d /etc/mysql/*/*-own.cnf").expect(0);
+    }
+    let plan = words(&nodes.type_there(&dry_run));
+    for warning in ["binlog_do_db = shop, slave_skip_errors = 1062", "stop all writes to n2"] {
+        assert!(plan.contains(warning), "{plan}");
+    }
+}
+
 /// Both servers take writes until the migration begins.
 fn migrate_master_master(nodes: &Nodes) {
     let [catch_up, setup] = prepare(nodes, &["n1", "n2"], "Master-master replication");
@@ -110,6 +128,7 @@ fn a_master_master_pair_becomes_a_cluster() {
     }
     replicate_both_ways(&nodes);
     nodes.resume_client("127.0.0.1");
+    check_filters_are_reported(&nodes);
     migrate_master_master(&nodes);
 }
 
@@ -216,6 +235,15 @@ fn a_mysql_primary_with_replicas_becomes_a_cluster() {
     for node in ["n2", "n3"] {
         nodes.until(node, "mysql --execute 'SELECT id FROM shop.orders' | grep -x 1");
     }
+
+    nodes
+        .sh(
+            "n3",
+            "echo replicate-ignore-db=last >>/etc/mysql/mysql.conf.d/zx-own.cnf",
+        )
+        .expect(0);
+    let refusal = words(&nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(3))));
+    assert!(refusal.contains("filters: replicate_ignore_db = last"), "{refusal}");
 
     let [setup] = prepare(&nodes, &names, "orchestrator or MHA");
     nodes.type_there(&setup);

@@ -44,6 +44,10 @@ pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
     let mut places = ["/var/lib/pacemaker", "/var/log"].map(PathBuf::from).to_vec();
     if let Some(host) = host.ok().filter(|_| has_server) {
         found.extend(host.problems.into_iter().map(Finding::critical));
+        if let Some(warning) = host.silent_loss_warning {
+            let text = format!("{warning}. The nodes may already differ: compare them first (docs/backup.md)");
+            found.push(Finding::degraded(text).next("grep -rnE 'binlog.(do|ignore)|skip.errors|exec.mode' /etc/mysql"));
+        }
         found.extend(host.peers.iter().filter_map(|(node, name)| unlisted(node, name)));
         found.extend(host.hooks.iter().filter_map(|(hook, path)| unusable_hook(*hook, path)));
         found.extend(required_database_unit());

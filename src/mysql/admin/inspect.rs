@@ -10,6 +10,7 @@ use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::agent::actions::validate;
 use crate::mysql::config;
+use crate::mysql::config::configured::Configured;
 use crate::mysql::config::credentials::Tls;
 use crate::mysql::dialect::account::{self, Duty};
 pub(crate) use crate::mysql::dialect::variables::{Expiry, is_shared};
@@ -46,6 +47,8 @@ pub(crate) struct Host {
     pub(crate) peers: Vec<(String, String)>,
     /// Why a server could not start or replicate here.
     pub(crate) problems: Vec<String>,
+    /// See [`Configured::silent_loss_warning`].
+    pub(crate) silent_loss_warning: Option<String>,
     /// The configured hooks.
     pub(crate) hooks: BTreeMap<Hook, PathBuf>,
 }
@@ -73,7 +76,9 @@ impl Host {
             ));
         }
         let others = nodes.iter().filter(|node| *node != own_name);
+        let printed = daemon::configured_options(&config, Deadline::after(ASK)).unwrap_or_default();
         Ok(Host {
+            silent_loss_warning: Configured::parse(&printed).silent_loss_warning(),
             peers: others.map(|node| (node.clone(), config.address_of(node))).collect(),
             problems,
             hooks: config.hooks,

@@ -4,6 +4,7 @@
 
 pub(super) mod configured;
 pub(super) mod credentials;
+mod filters;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

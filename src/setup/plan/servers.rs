@@ -136,6 +136,15 @@ pub(super) fn check_options(node: &NodeFacts, required: &Settings) -> Vec<Proble
             None,
         );
     }
+    let filters = server.options.replication_filters();
+    if !filters.is_empty() {
+        let problem = format!(
+            "replicas must apply every transaction, but its option files have replication filters: {}. Remove them, which needs \
+             no restart",
+            some_of(&filters)
+        );
+        add(problem, Some("grep -rn 'replicate[-_]' /etc/mysql".to_owned()));
+    }
     let directory = server
         .product
         .settings_file()

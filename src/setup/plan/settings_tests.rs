@@ -171,3 +171,16 @@ fn a_node_that_was_named_by_its_address_is_added_to_the_hosts_file() {
         1
     );
 }
+
+#[test]
+fn the_risks_of_a_master_master_pair_are_named() {
+    let (spec, mut nodes) = (spec(2), nodes(2));
+    edit(&mut nodes[0]).source = Some("192.0.2.12".to_owned());
+    edit(&mut nodes[0]).options = Configured::parse("--binlog-do-db=shop");
+    let text = warnings(&Layout::new(&spec, &nodes, &[]).unwrap()).concat();
+    for part in ["exclude or skip: binlog_do_db = shop.", "stop all writes to web2"] {
+        assert!(text.contains(part), "{text}");
+    }
+    edit(&mut nodes[0]).options = Configured::parse("--replicate-do-db=shop");
+    assert_refused(&spec, &nodes, "replication filters: replicate_do_db = shop.");
+}

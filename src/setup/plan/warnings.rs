@@ -39,6 +39,12 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
     if spec.mode.primary().is_none() {
         lines.extend(new_cluster(layout));
     }
+    lines.extend(
+        [layout.primary]
+            .iter()
+            .chain(&layout.recipients)
+            .filter_map(|node| silent_loss(node)),
+    );
     lines.extend(layout.recipients.iter().filter_map(|node| too_small(layout, node)));
     lines.extend(layout.nodes.iter().filter_map(|node| unused_commands(layout, node)));
     if spec.uses_sbd() {
@@ -98,12 +104,30 @@ fn new_cluster(layout: &Layout<'_>) -> Vec<String> {
             layout.primary.node
         ));
     }
+    lines.extend(other_master(layout));
     if let Some(settings) = layout.primary.settings() {
         lines.extend(repointing(layout));
         lines.extend(tables(settings));
         lines.extend(server(layout, settings));
     }
     lines
+}
+
+fn silent_loss(node: &NodeFacts) -> Option<String> {
+    let warning = node.server.as_ref()?.options.silent_loss_warning()?;
+    Some(format!(
+        "RISK OF DATA LOSS on {}: {warning} before you continue.",
+        node.node
+    ))
+}
+
+fn other_master(layout: &Layout<'_>) -> Option<String> {
+    let is_source = |node: &&NodeFacts| source::follows(layout.primary, node);
+    let (primary, other) = (&layout.primary.node, &layout.nodes.iter().find(is_source)?.node);
+    Some(format!(
+        "{primary} replicates from {other}, and setup does NOT wait for that. Before you continue, stop all writes to {other} \
+         and let {primary} catch up: see docs/migration.md."
+    ))
 }
 
 fn tls(layout: &Layout<'_>) -> String {

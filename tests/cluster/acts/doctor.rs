@@ -13,6 +13,7 @@ const ALSO_AT_BOOT: Words = both(
     "mkdir -p /etc/network && \
      echo address $(crm_resource --resource db-ip --get-parameter ip) >/etc/network/interfaces",
 );
+const BINLOG_FILTER: Words = both("printf '[mysqld]\\nbinlog-do-db=app\\n' >/etc/mysql/conf.d/filter.cnf");
 /// What a package upgrade does to the running server's program.
 const REPLACE_PROGRAM: Words =
     both("program=$(readlink -f /usr/sbin/mysqld) && cp -p $program $program.new && mv $program.new $program");
@@ -61,6 +62,7 @@ pub(super) const ACTS: &[Act] = &[
             Sql(Replica, both("SET GLOBAL div_precision_increment = 9")),
             Sql(Primary, both("SET GLOBAL event_scheduler = ON")),
             Shell(Primary, ALSO_AT_BOOT),
+            Shell(Primary, BINLOG_FILTER),
             Sql(
                 Primary,
                 both("SET GLOBAL sync_binlog = 0; CREATE TABLE app.old (a INT) ENGINE = MyISAM"),
@@ -75,6 +77,7 @@ pub(super) const ACTS: &[Act] = &[
                     both("is also configured in /etc/network/interfaces, line 1"),
                     both("{primary}: a host crash may lose committed transactions"),
                     both("ALTER TABLE `app`.`old` ENGINE=InnoDB"),
+                    both("these options exclude or skip: binlog_do_db = app"),
                     both("div_precision_increment is"),
                     both("4 on {primary}"),
                     both("9 on {replica}"),
@@ -85,7 +88,7 @@ pub(super) const ACTS: &[Act] = &[
             )),
             Expect(Prints(Primary, "baton doctor --fix --yes", &[both("done: cibadmin")])),
             Cluster("crm_attribute --name no-quorum-policy --update stop"),
-            Shell(Primary, both("rm /etc/network/interfaces")),
+            Shell(Primary, both("rm /etc/network/interfaces /etc/mysql/conf.d/filter.cnf")),
             Sql(Primary, both("SET GLOBAL sync_binlog = 1; DROP TABLE app.old")),
             Sql(Replica, both("SET GLOBAL div_precision_increment = DEFAULT")),
             Sql(Primary, both("SET GLOBAL event_scheduler = OFF")),
