@@ -21,7 +21,7 @@ pub(super) struct Conventions {
     /// Where the JSON of a refusal has its code and its message.
     pub(super) code: &'static str,
     pub(super) message: &'static str,
-    /// Whether a refusal with status 422 passes by itself, as another order to the same machine does.
+    /// Whether a refusal passes by itself, whatever its status, as another order to the same machine does.
     pub(super) passes: fn(&Refusal) -> bool,
     /// What a token needs for a request to this path.
     pub(super) permission: fn(Method, &str) -> &'static str,
@@ -207,6 +207,7 @@ impl Client {
             got: said.clone(),
         };
         match response.status {
+            _ if refusal.as_ref().is_some_and(self.conventions.passes) => Failure::Later(Duration::ZERO, error),
             401 | 403 => Failure::Final(Error::NoPermission {
                 what: asked.to_owned(),
                 hint: format!(
@@ -216,7 +217,6 @@ impl Client {
             404 => Failure::Missing(error),
             429 => Failure::Later(wait(response), error),
             409 | 423 | 500..=599 => Failure::Later(Duration::ZERO, error),
-            422 if refusal.as_ref().is_some_and(self.conventions.passes) => Failure::Later(Duration::ZERO, error),
             _ => Failure::Final(Error::State(error.to_string())),
         }
     }

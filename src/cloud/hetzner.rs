@@ -209,6 +209,7 @@ fn permission(method: Method, _: &str) -> &'static str {
     }
 }
 
+/// `maintenance` has status 403, like a missing permission.
 fn passes(refusal: &Refusal) -> bool {
-    ["locked", "conflict", "resource_unavailable", "timeout"].contains(&refusal.code.as_str())
+    ["locked", "conflict", "resource_unavailable", "timeout", "maintenance"].contains(&refusal.code.as_str())
 }

@@ -148,3 +148,17 @@ fn only_a_clouds_own_word_means_off() {
         }
     }
 }
+
+#[test]
+fn hetzners_error_code_decides_what_is_retried() {
+    for (status, code, expected) in [
+        (403, "maintenance", "later"),
+        (412, "resource_unavailable", "later"),
+        (403, "forbidden", "final"),
+        (401, "token_readonly", "final"),
+    ] {
+        let body = serde_json::json!({ "error": { "code": code, "message": "text" } }).to_string();
+        let failure = client(&hetzner::CONVENTIONS).failure("x", "", &response(status, &[], &body));
+        assert_eq!(word(&failure), expected, "{code}");
+    }
+}
