@@ -118,10 +118,9 @@ impl Client {
     /// Tests the permission to post to `target`, with a request that is invalid and therefore changes nothing. These APIs have no
     /// dry run.
     pub(super) fn check_permission(&self, target: &str, deadline: Deadline) -> Answer<()> {
-        match self.order(target, &serde_json::json!({}), deadline) {
-            Err(failure @ Failure::Final(Error::NoPermission { .. })) => Err(failure),
-            _ => Ok(()),
-        }
+        self.order(target, &serde_json::json!({}), deadline)
+            .map(drop)
+            .or_else(permitted)
     }
 
     /// Whether an action has succeeded; not yet is none. What is known to have ended is not asked for again.
@@ -219,6 +218,16 @@ impl Client {
             409 | 423 | 500..=599 => Failure::Later(Duration::ZERO, error),
             _ => Failure::Final(Error::State(error.to_string())),
         }
+    }
+}
+
+/// What the failure of a permission check means. A request that was throttled or got no response must be repeated.
+fn permitted(failure: Failure) -> Answer<()> {
+    match failure {
+        // The machine is busy, or the API has answered the invalid request with a server error.
+        Failure::Later(Duration::ZERO, Error::Unexpected { .. }) => Ok(()),
+        Failure::Later(..) | Failure::Final(Error::NoPermission { .. }) => Err(failure),
+        Failure::Missing(_) | Failure::Final(_) => Ok(()),
     }
 }
 

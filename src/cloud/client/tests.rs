@@ -162,3 +162,20 @@ fn hetzners_error_code_decides_what_is_retried() {
         assert_eq!(word(&failure), expected, "{code}");
     }
 }
+
+#[test]
+fn a_throttled_or_unanswered_permission_check_is_repeated() {
+    for (status, body, expected) in [
+        (429, "", Err("later")),
+        (403, "", Err("final")),
+        (404, "", Ok(())),
+        (422, "", Ok(())),
+        (422, PENDING, Ok(())),
+    ] {
+        let failure = client(&digitalocean::CONVENTIONS).failure("x", "", &response(status, &[], body));
+        let result = permitted(failure).map_err(|failure| word(&failure));
+        assert_eq!(result, expected, "{status} {body}");
+    }
+    let timeout = Deadline::after(Duration::ZERO).timeout("a response");
+    assert!(permitted(Failure::Later(Duration::ZERO, timeout)).is_err());
+}
