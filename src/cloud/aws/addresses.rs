@@ -12,11 +12,15 @@ use crate::error::Error;
 use crate::sys::deadline::Deadline;
 
 /// The targets of a route, besides a network interface.
-const OTHER_TARGETS: [&str; 4] = [
+const OTHER_TARGETS: [&str; 8] = [
     "gatewayId",
     "natGatewayId",
     "transitGatewayId",
     "vpcPeeringConnectionId",
+    "localGatewayId",
+    "carrierGatewayId",
+    "coreNetworkArn",
+    "odbNetworkArn",
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,10 +101,7 @@ impl Address<'_> {
         match (entry.text("instanceId"), entry.text("networkInterfaceId")) {
             (Some(instance), _) => Ok(Some(instance.to_owned())),
             (None, Some(interface)) => Ok(self.interface_by_id(interface)?.as_ref().and_then(attachment)),
-            (None, None) => Ok(OTHER_TARGETS
-                .iter()
-                .find_map(|name| entry.text(name))
-                .map(str::to_owned)),
+            (None, None) => Ok(other_target(entry).map(str::to_owned)),
         }
     }
 
@@ -290,6 +291,23 @@ fn attachment(interface: &Node) -> Option<String> {
     id.map(str::to_owned)
 }
 
+fn other_target(route: &Node) -> Option<&str> {
+    OTHER_TARGETS.iter().find_map(|name| route.text(name))
+}
+
 fn refuse<T>(message: String) -> Answer<T> {
     Err(Failure::Final(Error::State(message)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_route_to_a_gateway_or_another_network_is_in_use() {
+        for name in ["localGatewayId", "carrierGatewayId", "coreNetworkArn", "odbNetworkArn"] {
+            let route = Node::parse(format!("<item><{name}>target</{name}></item>").as_bytes()).unwrap();
+            assert_eq!(other_target(&route), Some("target"), "{name}");
+        }
+    }
 }
