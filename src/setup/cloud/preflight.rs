@@ -81,15 +81,22 @@ fn check_node(session: &Session, spec: &ClusterSpec, node: &str) -> Vec<Problem>
     let Some(account) = cloud.address.as_ref().filter(|_| !spec.is_witness(node)) else {
         return on(node, problems);
     };
+    let allowed = database_machines(&cloud.machines, spec.witness.as_deref());
     for ip in spec.vips.ips() {
         match ask::<Vec<String>>(session, node, &Task::CheckCloudAddress(account.clone(), ip)) {
-            Ok(holders) => problems.extend(holders.iter().find(|holder| !ids.contains(holder)).map(|holder| {
+            Ok(holders) => problems.extend(holders.iter().find(|holder| !allowed.contains(holder)).map(|holder| {
                 format!("{ip} is assigned to {holder}, which is not a database node: unassign it there, or choose a free address")
             })),
             Err(error) => problems.push(format!("the virtual IP {ip} could not move here: {error}")),
         }
     }
     on(node, problems)
+}
+
+/// The IDs of the machines that may hold a virtual IP.
+fn database_machines(machines: &BTreeMap<String, String>, witness: Option<&str>) -> Vec<String> {
+    let others = machines.iter().filter(|(node, _)| Some(node.as_str()) != witness);
+    others.map(|(_, id)| id.clone()).collect()
 }
 
 fn on(node: &str, problems: Vec<String>) -> Vec<Problem> {
@@ -115,4 +122,17 @@ fn merge(problems: Vec<Problem>) -> Vec<Problem> {
         }
     }
     merged
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_witness_may_not_hold_a_virtual_ip() {
+        let machines = [("n1", "101"), ("n2", "102"), ("n3", "103")];
+        let machines = BTreeMap::from(machines.map(|(node, id)| (node.to_owned(), id.to_owned())));
+        assert_eq!(database_machines(&machines, Some("n3")), ["101", "102"]);
+        assert_eq!(database_machines(&machines, None), ["101", "102", "103"]);
+    }
 }
