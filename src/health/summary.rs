@@ -29,7 +29,7 @@ pub(crate) struct Summary {
     pub(crate) failover: Prediction,
     /// Whether the primary could fail now without losing a committed transaction.
     pub(crate) failover_safe: bool,
-    /// Estimated seconds without writes if the primary's server crashed now; null if unknown or without a successor.
+    /// Estimated seconds without writes if the primary's server crashed now; null if unknown, without a successor, or with two primaries.
     pub(crate) failover_seconds: Option<u64>,
     /// The first two lines of the text output.
     pub(crate) summary: [String; 2],
@@ -54,9 +54,9 @@ pub(crate) struct Row {
     pub(crate) replicating: bool,
     /// Whether this replica sends semi-sync acknowledgements.
     pub(crate) acknowledges: bool,
-    /// Replication lag in seconds; null for the primary or if unknown.
+    /// Replication lag in seconds; null for a single primary or if unknown.
     pub(crate) seconds_behind: Option<u64>,
-    /// Transactions behind the primary; null for the primary or if unknown.
+    /// Transactions behind the primary or the peer; null for a single primary or if unknown.
     pub(crate) transactions_behind: Option<u64>,
     /// Null unless the applier is more than one monitor interval behind.
     pub(crate) backlog: Option<Backlog>,

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::health::problems::ProblemKind;
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
-use crate::health::summary::{Role, Row};
+use crate::health::summary::{Role, Row, Summary};
 use crate::mysql::history;
 use crate::sys::clock;
 
@@ -51,7 +51,7 @@ pub(super) fn render(snapshot: &Snapshot) -> String {
     );
     metrics.cluster(snapshot);
     if let Some(row) = snapshot.status.row(&snapshot.node) {
-        metrics.node(row);
+        metrics.node(&snapshot.status, row);
     }
     metrics.promotions(snapshot);
     metrics.text
@@ -95,13 +95,16 @@ impl Metrics {
         self.labelled("problems", "Current problems of the cluster.", "kind", counts);
     }
 
-    fn node(&mut self, row: &Row) {
+    fn node(&mut self, status: &Summary, row: &Row) {
         let roles = Role::ALL.map(|role| (role.name().to_owned(), u8::from(role == row.role)));
         self.labelled("role", "Whether this node has the role.", "role", roles);
-        if matches!(row.role, Role::Primary | Role::Standby) {
-            return;
-        }
-        let lag = row.seconds_behind.filter(|_| row.is_working_replica());
+        let has_peer = status.dual_primary && status.nodes.iter().all(|it| it.role != Role::Standby);
+        let is_replicating = match row.role {
+            Role::Primary if has_peer => row.replicating,
+            Role::Primary | Role::Standby => return,
+            _ => row.is_working_replica(),
+        };
+        let lag = row.seconds_behind.filter(|_| is_replicating);
         let lag = lag.map_or("+Inf".to_owned(), |seconds| seconds.to_string());
         self.single(
             "replica_lag_seconds",

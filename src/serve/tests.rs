@@ -2,6 +2,7 @@
 
 use super::routes::{Reply, Request, respond};
 use crate::error::Error;
+use crate::health::summary::Role;
 use crate::health::tests::snapshot;
 use crate::mysql::admin::overview::tests::Fault;
 
@@ -117,5 +118,21 @@ fn the_lag_of_a_broken_replica_is_infinite() {
         r#"baton_failover_safe{resource="db",node="n2"} 0"#,
     ] {
         assert!(metrics.lines().any(|it| it == line), "{line}\n{metrics}");
+    }
+}
+
+#[test]
+fn one_of_two_primaries_has_a_lag_unless_its_peer_is_in_standby() {
+    for (fault, peer, expected) in [
+        (Fault::Lagging, Role::Primary, Some("90")),
+        (Fault::DuplicateKey, Role::Primary, Some("+Inf")),
+        (Fault::ConnectionFails, Role::Standby, None),
+    ] {
+        let mut pair = snapshot("n2", 0, &[(1, fault)]);
+        pair.status.dual_primary = true;
+        (pair.status.nodes[0].role, pair.status.nodes[1].role) = (peer, Role::Primary);
+        let metrics = respond(&request("/metrics"), || Ok(pair)).body;
+        let line = metrics.lines().find(|it| it.starts_with("baton_replica_lag_seconds"));
+        assert_eq!(line.and_then(|it| it.split(' ').nth(1)), expected, "{metrics}");
     }
 }

@@ -63,6 +63,9 @@ fn pair(flavour: &str, vip: &str) -> (Nodes, Writers) {
     assert!(told.contains("n1 and n2 are both writable"), "{told}");
     let writers = Writers::start(&nodes);
     await_pair(&nodes, &writers);
+    support::eventually("a metric for the lag", PATIENCE, || {
+        get(&nodes, "n1", "metrics").find(r#"baton_replica_lag_seconds{resource="db",node="n1"} 0"#)
+    });
     (nodes, writers)
 }
 
