@@ -202,6 +202,7 @@ fn maintain_and_recover(flavour: &str) {
     }
     nodes.type_there("baton restart --yes");
     await_pair(&nodes, &writers);
+    enable_event_of_second_node(&nodes);
     nodes.sql("n2", "STOP REPLICA");
     await_pair(&nodes, &writers);
     block_replication(&nodes, &writers);
@@ -237,6 +238,20 @@ fn maintain_and_recover(flavour: &str) {
     nodes.type_there("baton remove --all --yes");
     nodes.sql("n1", "INSERT INTO shop.sales (token) VALUES ('afterwards')");
     await_equal(&nodes, "sales");
+}
+
+fn enable_event_of_second_node(nodes: &Nodes) {
+    nodes.type_there("crm_resource --resource db --set-parameter event_scheduler --parameter-value true");
+    nodes.sql(
+        "n2",
+        "CREATE EVENT shop.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO shop.log VALUES (77)",
+    );
+    await_status(nodes, "n2", "these events do not run");
+    nodes.type_there("baton doctor | grep 'ALTER .*EVENT' >/tmp/enable && sh -e /tmp/enable");
+    support::eventually("the event's row", PATIENCE, || {
+        nodes.sql("n2", "SELECT id FROM shop.log").find("77")
+    });
+    nodes.sql("n1", "DROP EVENT shop.tick");
 }
 
 /// Corosync still works, so Pacemaker fences neither node. One of them must give way.

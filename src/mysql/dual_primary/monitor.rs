@@ -9,7 +9,7 @@ use crate::error::Result;
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::node::{ClusterState, LocalServer, Store};
 use crate::mysql::server::rotation;
-use crate::mysql::state::{Answer, Condition, ConditionKind, Disk, Role, Seen, Server};
+use crate::mysql::state::{Answer, Condition, ConditionKind, Disk, Seen, Server};
 use crate::ocf::{OcfCode, Outcome, log};
 
 /// No further step begins after this time: the next monitor continues.
@@ -45,7 +45,7 @@ pub(super) fn run(node: &Node<'_>) -> Result<Outcome> {
         node.host.publish_condition(condition.as_ref()),
         node.host.show_health(),
         node.host.expire_failure(),
-        node.host.update_notices(Role::Replica),
+        node.host.publish_notices(node.scheduled_events()),
         rotation::reopen_rotated_logs(node.config),
     ];
     for error in chores.into_iter().filter_map(Result::err) {

@@ -9,11 +9,12 @@ use crate::cluster::configuration::writable_attribute;
 use crate::error::Result;
 use crate::mysql::agent::host::{Host, fact};
 use crate::mysql::config::Config;
+use crate::mysql::dialect::events;
 use crate::mysql::dialect::logs::Place;
 use crate::mysql::dialect::two_way::{self, TwoWay};
 use crate::mysql::node::{LocalServer, Source};
 use crate::mysql::server::{connect, datadir, log_files};
-use crate::mysql::state::Server;
+use crate::mysql::state::{Event, Server};
 use crate::ocf::env::Context;
 use crate::ocf::log;
 
@@ -21,6 +22,7 @@ use crate::ocf::log;
 const STOPPING: &str = "stopping";
 /// Some statements take two seconds on a healthy server.
 const LEAST_PATIENCE: Duration = Duration::from_secs(3);
+const LIST_EVENTS: Duration = Duration::from_secs(1);
 
 pub(super) struct Node<'a> {
     pub(super) context: &'a Context,
@@ -132,13 +134,26 @@ impl<'a> Node<'a> {
     }
 
     /// A physical copy has the same events enabled as its source, so only one node may run them.
+    fn runs_events(&self) -> Result<bool> {
+        let is_first = |settings: Settings| {
+            settings
+                .get("auto_increment_offset")
+                .is_some_and(|offset| offset == "1")
+        };
+        Ok(self.config.event_scheduler && is_first(self.settings()?))
+    }
+
     pub(super) fn switch_events(&self) -> Result<()> {
-        let is_first = self
-            .settings()?
-            .get("auto_increment_offset")
-            .is_some_and(|offset| offset == "1");
         let mut database = self.connect()?;
         let is_writable = !database.observe()?.read_only;
-        database.run_events(self.config.event_scheduler && is_first && is_writable)
+        database.run_events(is_writable && self.runs_events()?)
+    }
+
+    /// Empty on the node that runs no events.
+    pub(super) fn scheduled_events(&self) -> Result<Vec<Event>> {
+        if !self.runs_events()? {
+            return Ok(Vec::new());
+        }
+        events::list(&mut connect::local_connection(self.config, LIST_EVENTS)?)
     }
 }

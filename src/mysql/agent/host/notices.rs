@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::mysql::dialect::{events, is_denied};
 use crate::mysql::node::{LocalServer, Store};
 use crate::mysql::server::{disk, outdated};
-use crate::mysql::state::{EventStatus, Liveness, Notices, Role, StoppedEvent, format};
+use crate::mysql::state::{Event, EventStatus, Liveness, Notices, Role, StoppedEvent, format};
 use crate::ocf::log;
 use crate::sys::files;
 
@@ -20,10 +20,15 @@ const NAMED: usize = 5;
 impl Host<'_> {
     /// Called by each monitor that finds the server working in this role.
     pub(crate) fn update_notices(&self, role: Role) -> Result<()> {
-        let mut notices = match role {
-            Role::Primary => self.check_events(),
-            Role::Replica => Notices::default(),
-        };
+        self.publish_notices(match role {
+            Role::Primary => self.record_events(),
+            Role::Replica => Ok(Vec::new()),
+        })
+    }
+
+    /// `scheduled` are the events that this node is responsible for.
+    pub(crate) fn publish_notices(&self, scheduled: Result<Vec<Event>>) -> Result<()> {
+        let mut notices = self.check_events(scheduled);
         notices.failed_hooks = self.hook_failures();
         if let Liveness::Running(server) = self.liveness()? {
             notices.replaced_binary = outdated::replaced_binary(&server);
@@ -48,9 +53,9 @@ impl Host<'_> {
         Ok(self.attributes(&self.fact(NOTICES))?.into_iter().collect())
     }
 
-    fn check_events(&self) -> Notices {
+    fn check_events(&self, scheduled: Result<Vec<Event>>) -> Notices {
         let mut notices = Notices::default();
-        match self.record_events() {
+        match scheduled {
             Ok(mut found) => {
                 found.retain(|event| event.status == EventStatus::ReplicaSideDisabled);
                 notices.stopped_event_count = found.len();
