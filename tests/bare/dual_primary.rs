@@ -203,6 +203,7 @@ fn maintain_and_recover(flavour: &str) {
     nodes.type_there("baton restart --yes");
     await_pair(&nodes, &writers);
     enable_event_of_second_node(&nodes);
+    check_haproxy_keeps_one_server(&nodes, &writers);
     nodes.sql("n2", "STOP REPLICA");
     await_pair(&nodes, &writers);
     block_replication(&nodes, &writers);
@@ -252,6 +253,22 @@ fn enable_event_of_second_node(nodes: &Nodes) {
         nodes.sql("n2", "SELECT id FROM shop.log").find("77")
     });
     nodes.sql("n1", "DROP EVENT shop.tick");
+}
+
+fn check_haproxy_keeps_one_server(nodes: &Nodes, writers: &Writers) {
+    let ask = "$(command -v mariadb || command -v mysql) -uapp -papp -h127.0.0.1 -P3307 -Ne 'SELECT @@hostname'";
+    let answers = || words(&nodes.type_there(&format!("for try in 1 2 3; do {ask}; done")));
+    nodes.type_there(&format!(
+        "set -e; {INSTALL} haproxy
+        sed \"s/192.0.2/$NET/\" /usr/share/baton/haproxy.cfg >/etc/haproxy/haproxy.cfg; systemctl restart haproxy"
+    ));
+    assert_eq!(answers(), "n1 n1 n1");
+    nodes.type_there("baton standby n1 --yes");
+    nodes.until("n1", &format!("{ask} | grep n2"));
+    nodes.type_there("baton unstandby n1");
+    await_pair(nodes, writers);
+    nodes.until("n1", "journalctl --unit haproxy | grep 'primary/n1 is UP'");
+    assert_eq!(answers(), "n2 n2 n2");
 }
 
 /// Corosync still works, so Pacemaker fences neither node. One of them must give way.
