@@ -8,6 +8,7 @@ use super::support::cloud_api::{Address, Fake, Machine, Speak, TOKEN, Wrong, dig
 use super::*;
 
 const METADATA: &str = "--metadata-url http://127.0.0.1:8002";
+const RESERVED: &str = "203.0.113.7";
 const YES: &str = "--without-drill --yes";
 
 impl Nodes {
@@ -290,7 +291,6 @@ fn a_hetzner_cluster_is_rolled_back_set_up_extended_and_removed() {
 #[test]
 #[ignore = "several minutes"]
 fn a_digitalocean_cluster_has_a_separate_token_for_fencing() {
-    const RESERVED: &str = "203.0.113.7";
     let nodes = Nodes::start(2, "trixie");
     let metadata = [digitalocean::CLOUD.metadata, digitalocean::metadata_of_102];
     let fake = nodes.fake_cloud(digitalocean::speak, &metadata, RESERVED);
@@ -333,4 +333,33 @@ fn a_digitalocean_cluster_has_a_separate_token_for_fencing() {
         "{output}"
     );
     nodes.type_there(&format!("! ip address | grep {RESERVED} && ! ls /etc/baton/*.token"));
+}
+
+#[test]
+#[ignore = "several minutes"]
+fn a_reserved_ip_follows_two_writable_mysql_servers_and_a_new_token_keeps_other_fencing() {
+    let nodes = Nodes::start(2, "sid");
+    let metadata = [digitalocean::CLOUD.metadata, digitalocean::metadata_of_102];
+    let fake = nodes.fake_cloud(digitalocean::speak, &metadata, RESERVED);
+    nodes.sql("n1", SHOP);
+    nodes.type_there(&format!("umask 077; echo {TOKEN} >token"));
+    let setup = format!(
+        "baton setup n1 n2 --dual-primary --provider digitalocean --token-file token --address {RESERVED} \
+         --api-url http://127.0.0.1:8001/v2 {METADATA} {YES}"
+    );
+    nodes.type_there(&format!("{setup} --fence '{}'", nodes.fence_device(&["n1"])));
+    assert_eq!(fake.world().addresses[RESERVED].owner, Some(101));
+
+    let devices = nodes.type_there("crm configure show fence-n1 fence-n2");
+    assert!(
+        devices.contains("backend=docker") && devices.contains("n2:102"),
+        "{devices}"
+    );
+    nodes.type_there(&setup);
+    assert_eq!(nodes.type_there("crm configure show fence-n1 fence-n2"), devices);
+
+    nodes.lab(&["kill", "n1"]);
+    nodes.wait_for_vip_on("n2");
+    nodes.until("n1", "baton status");
+    assert_eq!(fake.world().addresses[RESERVED].owner, Some(102));
 }

@@ -49,8 +49,9 @@ struct Current {
     address: Option<Resource>,
     /// A device that setup has created.
     device: Option<Resource>,
-    /// All automatic fence devices.
-    devices: Vec<FenceDevice>,
+    cloud_devices: Vec<FenceDevice>,
+    /// The remaining automatic fence devices.
+    other_devices: Vec<FenceDevice>,
 }
 
 impl Current {
@@ -76,9 +77,12 @@ impl Current {
                 (None, _) => false,
             };
             if is_from_setup && device.only_node().is_some() {
-                current.device = Some(resource);
+                current.device = Some(resource.clone());
             }
-            current.devices.push(device);
+            match backend(&resource) {
+                Some(_) => current.cloud_devices.push(device),
+                None => current.other_devices.push(device),
+            }
         }
         current
     }
@@ -130,13 +134,12 @@ impl CloudOptions {
         if cloud.is_address_changed {
             require_own_resources(spec)?;
         }
-        // --provider renews all devices, for a node may have been replaced by another machine.
-        let kept = if self.provider.is_some() {
-            &[]
-        } else {
-            &current.devices[..]
-        };
-        let needs_device = |node: &&String| !spec.devices.iter().chain(kept).any(|device| device.fences(node));
+        let mut kept = Vec::from_iter(spec.devices.iter().chain(&current.other_devices));
+        // --provider renews the cloud's devices, for a node may have been replaced by another machine.
+        if self.provider.is_none() {
+            kept.extend(&current.cloud_devices);
+        }
+        let needs_device = |node: &&String| !kept.iter().any(|device| device.fences(node));
         let fenced = Vec::from_iter(spec.nodes.iter().filter(needs_device).cloned());
         if may_fence && !spec.uses_sbd() && (!fenced.is_empty() || current.device.is_some()) {
             cloud.fencing = self.fencing_account(current.device.as_ref())?;
