@@ -1,6 +1,6 @@
 //! Preflight checks of the database servers: whether the primary's data can be copied to the others.
 
-use super::settings::Settings;
+use super::settings::{Settings, Tls};
 use super::source::follows;
 use crate::health::problems::Problem;
 use crate::mysql::admin::provision::{Family, Installed, Product, Room};
@@ -72,6 +72,12 @@ pub(super) fn check_copies(
             some_of(tables)
         );
         let fix = format!("ALTER TABLE {first} ENGINE=InnoDB");
+        problems.push(Problem::on(&primary.node, problem, Some(fix)));
+    }
+    if server.product.family == Family::MySql && Tls::of(server) == Tls::Disabled {
+        let problem = "MySQL's data is copied only over TLS, which its server has disabled: remove skip_ssl or the empty \
+                       tls_version from the option files, and restart the server";
+        let fix = "grep -rnE 'ssl|tls' /etc/mysql".to_owned();
         problems.push(Problem::on(&primary.node, problem, Some(fix)));
     }
     problems.extend(unsupported_settings(primary));

@@ -109,6 +109,7 @@ fn what_would_defeat_the_required_settings_or_the_copy_is_refused() {
     edit(&mut nodes[1]).product = Product::identify("8.0.40").unwrap();
     edit(&mut nodes[0]).late_options = Some(Configured::parse("--server-id=1 --sync-binlog=1"));
     edit(&mut nodes[1]).late_options = None;
+    edit(&mut nodes[0]).options = Configured::parse("--tls-version=");
     settings(&mut nodes[0])
         .persisted
         .insert("sync_binlog".to_owned(), "0".to_owned());
@@ -124,6 +125,7 @@ fn what_would_defeat_the_required_settings_or_the_copy_is_refused() {
         "RESET PERSIST sync_binlog",
         "would skip `shop`.`options`",
         "validate_password.length is over 32",
+        "copied only over TLS",
         "same patch release",
         "it has Pacemaker 2.0.5-2",
     ] {
