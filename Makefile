@@ -10,11 +10,12 @@ SHARE   := $(DESTDIR)$(PREFIX)/share
 UNITS   := $(DESTDIR)$(PREFIX)/lib/systemd/system
 DOC     := $(SHARE)/doc/baton
 STAGE   := stage
+MORE    := test-versions test-faults test-upgrades test-setups test-machines
 NOTICES := $(dir $(BINARY))THIRD-PARTY-NOTICES
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
-.PHONY: help build check reference audit test demo bench soak install stage packages test-versions test-more clean $(BINARY)
+.PHONY: help build check reference audit test demo bench soak install stage packages test-more $(MORE) test-tools clean $(BINARY)
 
 help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -96,25 +97,37 @@ packages: stage ## build a .deb and an .rpm in target/packages; installs missing
 	tests/setup packages
 	packaging/build
 
-test-versions: ## run the server and replication tests on MySQL 8.0 and 8.4 and MariaDB 10.11 and 11.8; installs missing tools
-	tests/setup
+test-more: ## run what `make test` omits: the five targets below, even if one fails; takes hours
+	$(MAKE) --no-print-directory --keep-going $(MORE)
+
+test-versions: test-tools ## run the server and replication tests on MySQL 8.0, 8.4 and 9 and MariaDB 10.11 and 11.8
 	for on in 'with-mysql 8.0' 'with-mysql 8.4' 'in-lab bookworm' 'in-lab trixie'; do tests/$$on server --quiet && tests/$$on replication --quiet || exit; done
 	for flavour in bookworm trixie; do tests/in-lab $$flavour on_mariadb --quiet || exit; done
 	tests/with-mysql 8.0 on_mysql --quiet
-
-test-more: packages test-versions ## run what `make test` omits: other server versions, more scenarios and MySQL tests, large data sets, more setup tests, package upgrades on a running cluster (FROM=commit: the older version)
 	tests/in-lab sid replication --quiet decisions:: observation::
 	tests/in-lab trixie replication statements:: --ignored
 	tests/with-mysql 8.4 replication statements:: --ignored
+
+test-faults: test-tools stage ## run the remaining cluster scenarios, and rebuilds of 2 GB
 	cargo test --quiet --test cluster -- more 3
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --test cluster -- pair-rebuild-of-2-gb || exit; done
+
+test-upgrades: test-tools packages ## upgrade running clusters and stored state of older versions (FROM=commit: the older package)
 	tests/packages $(FROM)
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour tests/upgrade-cluster || exit; done
 	cargo test --quiet --test upgrade -- --ignored --skip record_fixtures
 	tests/in-lab sid upgrade --quiet --include-ignored --skip record_fixtures
+
+test-setups: test-tools packages ## run the remaining tests of baton setup: migrations, clouds, the web site, two primaries
 	cargo test --test bare -- --ignored --skip cost --test-threads 3
+
+test-machines: test-tools stage ## test watchdogs and power cuts on virtual machines
 	tests/machines
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour tests/power-cuts || exit; done
+
+test-tools:
+	tests/setup
+	tests/setup images
 
 clean:
 	cargo clean
