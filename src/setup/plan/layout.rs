@@ -59,6 +59,7 @@ impl<'a> Layout<'a> {
         let server_ids = settings::server_ids(&keeping, &recipients);
         for node in [primary].iter().chain(&recipients).filter(|node| !node.in_cluster) {
             problems.extend(servers::check_options(node, &settings));
+            problems.extend(servers::check_filters(node));
         }
         problems.extend(servers::check_source(spec, database_nodes, primary, server));
         problems.extend(servers::check_copies(spec, &recipients, primary, server));

@@ -142,15 +142,6 @@ pub(super) fn check_options(node: &NodeFacts, required: &Settings) -> Vec<Proble
             None,
         );
     }
-    let filters = server.options.replication_filters();
-    if !filters.is_empty() {
-        let problem = format!(
-            "replicas must apply every transaction, but its option files have replication filters: {}. Remove them, which needs \
-             no restart",
-            some_of(&filters)
-        );
-        add(problem, Some("grep -rn 'replicate[-_]' /etc/mysql".to_owned()));
-    }
     let directory = server
         .product
         .settings_file()
@@ -201,6 +192,17 @@ pub(super) fn check_options(node: &NodeFacts, required: &Settings) -> Vec<Proble
         add(problem, None);
     }
     problems
+}
+
+pub(super) fn check_filters(node: &NodeFacts) -> Option<Problem> {
+    let filters = node.server.as_ref()?.options.replication_filters();
+    let problem = format!(
+        "replicas must apply every transaction, but its option files have replication filters: {}. Remove them, which needs \
+         no restart",
+        some_of(&filters)
+    );
+    let fix = "grep -rn 'replicate[-_]' /etc/mysql".to_owned();
+    (!filters.is_empty()).then(|| Problem::on(&node.node, problem, Some(fix)))
 }
 
 fn version(node: &NodeFacts, primary: &str, wanted: Product) -> Option<Problem> {
