@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) enum Health {
     /// Healthy, or the command succeeded.
     Fine,
-    /// Degraded, or the command was refused and changed nothing.
+    /// Degraded, or the command was refused or could not finish.
     Degraded,
     /// Writes are unavailable, or the command failed after changing something.
     Critical,

@@ -35,7 +35,7 @@ pub(crate) struct Promotion {
     pub(crate) cause: String,
     /// Whether it was proven that no committed transaction was lost.
     pub(crate) proven: bool,
-    /// The timeline: milliseconds since writes stopped, and a description.
+    /// The timeline: milliseconds since the failure was detected or the switchover began, and a description.
     #[serde(default)]
     pub(crate) phases: Vec<(u64, String)>,
 }

@@ -250,7 +250,7 @@ fn hindrance(context: &ClusterContext, overview: &Overview, node: &str, old: boo
         ));
     }
     old.then(|| {
-        "Data from an earlier rebuild is still in .baton in the data directory: check it, then delete it.".to_owned()
+        "Data from an earlier rebuild is still kept in the data directory (see docs/rebuild.md): check it, then delete it.".to_owned()
     })
 }
 

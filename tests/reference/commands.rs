@@ -65,8 +65,16 @@ fn spellings(arg: &Arg) -> String {
 fn description(arg: &Arg) -> String {
     let help = arg.get_long_help().or(arg.get_help());
     let help = help.unwrap_or_else(|| panic!("{arg} needs a doc comment"));
-    match arg.get_default_values() {
-        [default] if arg.get_action().takes_values() => format!("{help} [default: {}]", default.display()),
-        _ => help.to_string(),
+    let mut text = help.to_string();
+    if !arg.get_action().takes_values() {
+        return text;
     }
+    let values = code_list(arg.get_possible_values().iter().map(|value| value.get_name()));
+    if !values.is_empty() {
+        text += &format!(" [values: {values}]");
+    }
+    if let [default] = arg.get_default_values() {
+        text += &format!(" [default: {}]", default.display());
+    }
+    text
 }

@@ -8,6 +8,7 @@ const INTRODUCTION: &str = "# Parameter reference
 
 The parameters of the [database agent](#ocfbatonmysql), the [virtual IP agent](#ocfbatonfloating-ip) and the
 [fence agent](#fence_baton). To set one, see [maintenance](maintenance.md#change-a-resource-parameter).
+`ocf:baton:dual-primary` has [a subset](dual-primary.md#setup) of the database agent's parameters.
 ";
 const AGENTS: [(&str, &str); 3] = [
     ("ocf:baton:mysql", include_str!("../../ocf-metadata/mysql.xml")),

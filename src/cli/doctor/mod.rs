@@ -55,7 +55,7 @@ pub(super) struct Options {
     #[arg(long)]
     fix: bool,
     /// Do not ask for confirmation
-    #[arg(long, requires = "fix")]
+    #[arg(short, long, requires = "fix")]
     yes: bool,
     /// Run only this node's local checks
     #[arg(long)]
