@@ -245,12 +245,12 @@ fn enable_event_of_second_node(nodes: &Nodes) {
     nodes.type_there("crm_resource --resource db --set-parameter event_scheduler --parameter-value true");
     nodes.sql(
         "n2",
-        "CREATE EVENT shop.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO shop.log VALUES (77)",
+        "CREATE EVENT shop.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO shop.sales (token) VALUES ('tick')",
     );
     await_status(nodes, "n2", "these events do not run");
     nodes.type_there("baton doctor | grep 'ALTER .*EVENT' >/tmp/enable && sh -e /tmp/enable");
     support::eventually("the event's row", PATIENCE, || {
-        nodes.sql("n2", "SELECT id FROM shop.log").find("77")
+        nodes.sql("n2", "SELECT token FROM shop.sales").find("tick")
     });
     nodes.sql("n1", "DROP EVENT shop.tick");
 }
