@@ -189,8 +189,17 @@ impl Nodes {
     /// Waits until a command succeeds there.
     fn until(&self, node: &str, condition: &str) {
         let began = Instant::now();
-        while self.sh(node, condition).code != 0 {
-            assert!(began.elapsed() < Duration::from_secs(180), "{node}: {condition}");
+        loop {
+            let Ended {
+                code, stdout, stderr, ..
+            } = self.sh(node, condition);
+            if code == 0 {
+                return;
+            }
+            assert!(
+                began.elapsed() < Duration::from_secs(180),
+                "{node}: {condition}\n{stdout}{stderr}"
+            );
             std::thread::sleep(Duration::from_millis(200));
         }
     }
