@@ -86,8 +86,9 @@ pub(crate) fn run(connection: &mut Conn, node: Node, statements: &str) -> Result
 /// Makes the administrator's account on the primary, and so on all. Until it is there, `root` is asked.
 pub(crate) fn make_administrator(lab: &Lab) -> Result<()> {
     let Account { user, password } = Account::administrator();
-    let statements =
-        format!("CREATE USER IF NOT EXISTS {user}@'%' IDENTIFIED BY '{password}'; GRANT ALL ON *.* TO {user}@'%'");
+    let statements = format!(
+        "CREATE USER IF NOT EXISTS {user}@'%' IDENTIFIED BY '{password}'; GRANT ALL ON *.* TO {user}@'%' WITH GRANT OPTION"
+    );
     for node in lab.nodes() {
         let ask = |words: &str| {
             lab.exec(
