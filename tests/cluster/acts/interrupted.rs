@@ -99,7 +99,7 @@ pub(super) const ACTS: &[Act] = &[
                 "baton rebuild {replica} --from {primary} --yes --discard-old",
                 &[
                     Words {
-                        mariadb: "could not start the copy",
+                        mariadb: "missing required privilege RELOAD",
                         mysql: "BACKUP_ADMIN",
                     },
                     both("exit status 2"),
