@@ -11,6 +11,12 @@ use crate::script::Who::{Primary, Replica, Successor};
 
 const CONNECTIONS: Words = both("SELECT CAST(@@max_connections AS CHAR)");
 
+/// An earlier scenario may have started the server by hand, and such a command line is not compared with the parameters.
+const RESTART_IF_STARTED_BY_HAND: Words = both(
+    "pgrep --list-full 'mariadbd|mysqld' | grep --regexp --datadir= || \
+     { baton restart $(hostname) --yes && { [ $(hostname) != {primary} ] || baton switchover {primary} --yes; }; }",
+);
+
 /// The option file as an earlier setup wrote it.
 const OLD_SETTINGS: Words = both(
     "sed --in-place 's/^.*_parallel_.*$/sync_relay_log = 1/' /etc/mysql/*.conf.d/zz-baton.cnf && \
@@ -149,6 +155,8 @@ pub(super) const ACTS: &[Act] = &[
         story: "a changed parameter and new server defaults are applied with one command",
         bound: 5,
         script: &[
+            Shell(Replica, RESTART_IF_STARTED_BY_HAND),
+            Shell(Primary, RESTART_IF_STARTED_BY_HAND),
             Cluster(
                 "crm_resource --resource db --set-parameter additional_parameters --parameter-value --max-connections=222",
             ),
