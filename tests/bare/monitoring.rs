@@ -40,6 +40,8 @@ fn every_problem_of_a_mysql_cluster_is_reported() {
         for _ in $(seq 30); do curl --silent --fail http://$NET.12:8008/primary || failed=yes; sleep 0.2; done; wait; [ -z \"$failed\" ]";
     nodes.sh("n2", stall).expect(0);
     alerts::check_other_problems(&nodes, &inbox);
+    // The hook's name server runs on n1, which may lose power next.
+    nodes.type_there("crm_resource --resource db --delete-parameter post_promote_hook");
     alerts::check_loss_of_the_sender(&nodes, &inbox);
 }
 
