@@ -21,6 +21,7 @@ binlog_format = ROW
 log_slave_updates = ON
 gtid_strict_mode = ON
 skip_slave_start = ON
+ignore_db_dirs = .baton
 slave_net_timeout = 4
 slave_parallel_threads = 16
 rpl_semi_sync_master_wait_point = AFTER_SYNC
