@@ -50,9 +50,11 @@ impl Command {
             return Err(self.failed("has no input".to_owned()));
         };
         // A program that takes no more has ended, and says why.
-        let (read, _) = relay(stdin, |chunk| fill(from, chunk));
+        let (read, written) = relay(stdin, |chunk| fill(from, chunk));
         read.map_err(|error| self.failed(format!("received only part of its input: {error}")))?;
-        running.finish(self, deadline)
+        running.finish(self, deadline)?;
+        // `mbstream` exits with 0 after some errors.
+        written.map_err(|_| self.failed(format!("stopped before the end of its input: {}", running.errors())))
     }
 
     /// Starts a program that goes on until it is stopped, or until the value is dropped.
@@ -135,7 +137,7 @@ impl Running {
         Running { child, words }
     }
 
-    fn finish(mut self, command: &Command, deadline: Deadline) -> Result<()> {
+    fn finish(&mut self, command: &Command, deadline: Deadline) -> Result<()> {
         let status = deadline.poll("a process to exit", STEP, || {
             self.child
                 .try_wait()
@@ -144,8 +146,11 @@ impl Running {
         if status.success() {
             return Ok(());
         }
-        let words = self.words.recv_timeout(STEP * 10).unwrap_or_default();
-        Err(command.failed(format!("failed with {status}: {}", last_errors(&words))))
+        Err(command.failed(format!("failed with {status}: {}", self.errors())))
+    }
+
+    fn errors(&self) -> String {
+        last_errors(&self.words.recv_timeout(STEP * 10).unwrap_or_default())
     }
 
     /// Ends the program in good order, or by force when time is up.
@@ -189,6 +194,13 @@ mod tests {
         let endless = Command::new("yes").pipe_to(&mut [0; 9][..], soon(), Duration::from_secs(5));
         assert!(endless.unwrap_err().to_string().contains("was interrupted"));
         assert!(Command::new("false").feed(&mut io::repeat(0), soon()).is_err());
+    }
+
+    #[test]
+    fn a_program_that_leaves_input_unread_has_failed_whatever_its_status() {
+        let giving_up = Command::new("sh").args(["-c", "echo why >&2"]);
+        let error = giving_up.feed(&mut io::repeat(0), soon()).unwrap_err().to_string();
+        assert!(error.ends_with("stopped before the end of its input: why"), "{error}");
     }
 
     #[test]
