@@ -159,11 +159,24 @@ fn a_start_over_an_address_that_the_kernel_gave_up_asks_again_and_announces_noth
     assert!(lan.a.copies(VIP).is_empty());
 
     lan.a.ip(&format!("addr add {VIP}/64 dev eth0"));
+    kernel_gives_up(&lan);
     lan.b.ip(&format!("addr del {VIP}/64 dev eth0"));
     lan.a.agent("start", &[IP, ONCE]).ends_with(0);
-    let shown = lan.a.ip("-6 addr show dev eth0");
-    assert!(!shown.contains("dadfailed") && !shown.contains(" tentative"), "{shown}");
     assert_eq!(lan.client_knows(VIP), own);
+    // The new address is optimistic: it is in use before its detection ends.
+    until("a successful duplicate address detection", || {
+        lan.a.ip("-6 addr show dev eth0 -tentative").find(VIP)
+    });
+}
+
+#[test]
+fn a_start_waits_for_a_detection_that_is_under_way() {
+    let lan = Lan::new();
+    lan.a.ip(&format!("addr add {VIP}/64 dev eth0"));
+    lan.a.agent("start", &[IP, ONCE]).ends_with(0);
+    let shown = lan.a.ip(&format!("-6 addr show dev eth0 to {VIP}"));
+    assert!(!shown.contains("dadfailed") && !shown.contains(" tentative"), "{shown}");
+    assert_eq!(lan.client_knows(VIP), lan.a.mac("eth0"));
 }
 
 #[test]
