@@ -137,7 +137,8 @@ pub(crate) struct Writers {
 
 /// Makes the table that is written to, on the primary and so on all. Returns the first identity that is not in it.
 pub(crate) fn prepare_table(lab: &Lab) -> Result<u32> {
-    let limit = Duration::from_secs(5);
+    // While the replicas of a new cluster reconnect, a commit may wait for up to `alone_after`.
+    let limit = Duration::from_secs(30);
     sql::connect(&lab.floating_address(), &Account::app(), limit)
         .and_then(|mut connection| {
             connection.query_drop(
