@@ -69,8 +69,17 @@ impl Vip {
 
     /// Setup replaces only its own resource, `id`.
     fn request(&mut self, option: &str, wanted: IpNet, id: &str) -> Result<()> {
-        if self.has_now(wanted.addr()) {
-            return Ok(());
+        if let Some((resource, current)) = self.current.iter().find(|(_, vip)| vip.addr() == wanted.addr()) {
+            // A cloud address has no prefix length, and neither has a resource without cidr_netmask.
+            let without_prefix = IpNet::from(wanted.addr());
+            if *current == wanted || *current == without_prefix || wanted == without_prefix {
+                return Ok(());
+            }
+            return Err(Error::State(format!(
+                "{option} is {wanted}, but this cluster has {current}: pass that, or change the prefix length first, which \
+                 restarts the virtual IP: crm_resource --resource {resource} --set-parameter cidr_netmask --parameter-value {}",
+                wanted.prefix_len()
+            )));
         }
         if self.current.iter().any(|(other, _)| other != id) {
             return Err(Error::State(format!(

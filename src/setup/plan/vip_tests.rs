@@ -55,6 +55,8 @@ fn conflicting_addresses_are_refused() {
         (Vips::default(), VIP, Some("192.0.2.101"), "prefix length"),
         (with_reader(), Some("192.0.2.102/24"), VIP, "other than the primary's"),
         (with_reader(), READER, None, "other than the reader"),
+        (with_reader(), Some("192.0.2.100/25"), None, "has 192.0.2.100/24"),
+        (with_reader(), VIP, Some("192.0.2.101/25"), "--resource db-reader-ip"),
         (with_reader(), None, None, "pass --address 192.0.2.100/24 to keep it"),
         (
             by_hand,
