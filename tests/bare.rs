@@ -151,6 +151,11 @@ impl Nodes {
         format!("fence_baton backend=docker pcmk_host_map={}", plugs.join(";"))
     }
 
+    /// The lab's IPv6 network.
+    fn second_link(&self) -> String {
+        format!("fd00:{}::/64", self.net.replace('.', ":"))
+    }
+
     /// The setup command for the first `count` nodes.
     fn setup(&self, count: usize) -> String {
         let names = &["n1", "n2", "n3"][..count];

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::apply::executor::Executor;
 use super::cloud;
 use super::facts::node::{self, NodeFacts, Query};
+use super::facts::ports::Link;
 use super::fence::FenceDevice;
 use super::monitoring;
 use super::names::{Names, is_this_host};
@@ -178,7 +179,9 @@ fn probe(session: &Session, layout: &Layout<'_>) -> Result<Vec<Problem>> {
         ));
     }
     if !layout.nodes.iter().all(|node| node.in_cluster) {
-        problems.extend(session.blocked_ports(layout.spec, &layout.members, layout.server.port)?);
+        for link in [Link::First, Link::Second] {
+            problems.extend(session.blocked_ports(layout.spec, link, &layout.members, layout.server.port)?);
+        }
     }
     Ok(problems)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::facts::node::{NodeFacts, Query};
-use super::facts::ports::{self, PortProbe};
+use super::facts::ports::{self, Link, PortProbe};
 use super::fence;
 use super::names::{self, Names};
 use super::spec::ClusterSpec;
@@ -153,16 +153,23 @@ impl Session {
         at_once(&self.nodes, check).concat()
     }
 
-    pub(crate) fn blocked_ports(&self, spec: &ClusterSpec, members: &[Member], port: u16) -> Result<Vec<Problem>> {
+    pub(crate) fn blocked_ports(
+        &self,
+        spec: &ClusterSpec,
+        link: Link,
+        members: &[Member],
+        port: u16,
+    ) -> Result<Vec<Problem>> {
+        let members = &link.members(members);
         let mut problems = Vec::new();
         for duration in PROBE_DURATIONS {
             let reports = at_once(members, |member| {
                 query(
                     self.node(&member.name)?,
-                    &Task::ProbePorts(PortProbe::new(spec, member, members, port, duration)),
+                    &Task::ProbePorts(PortProbe::new(spec, link, member, members, port, duration)),
                 )
             });
-            problems = ports::blocked(members, &reports.into_iter().collect::<Result<Vec<_>>>()?);
+            problems = ports::blocked(link, members, &reports.into_iter().collect::<Result<Vec<_>>>()?);
             if problems.is_empty() {
                 break;
             }

@@ -3,7 +3,7 @@
 use super::*;
 
 /// How an obstacle is put in the way, on which node, what is said of it, and how it is taken away.
-const OBSTACLES: [[&str; 4]; 6] = [
+const OBSTACLES: [[&str; 4]; 7] = [
     [
         "n2",
         "cp /etc/hosts /tmp; { echo 127.0.1.1 n1; grep -v n1 /tmp/hosts; } >/etc/hosts",
@@ -41,6 +41,12 @@ const OBSTACLES: [[&str; 4]; 6] = [
         "n2: a firewall blocks UDP 5405, TCP 3306, TCP 4444 from n1",
         "nft delete table inet wall",
     ],
+    [
+        "n2",
+        "nft 'table inet wall { chain in { type filter hook input priority 0; udp dport 5406 drop; }; }'",
+        "n2: a firewall blocks UDP 5406 from n1",
+        "nft delete table inet wall",
+    ],
 ];
 
 /// Whatever the command could change.
@@ -55,16 +61,17 @@ fn each_obstacle_is_told_and_nothing_is_changed() {
     let nodes = Nodes::start(2, "trixie");
     nodes.start_client();
     nodes.sh("n2", "apt-get install --yes nftables").expect(0);
+    let setup = format!("{} --second-link {}", nodes.setup(2), nodes.second_link());
     for [node, put, said, take] in OBSTACLES {
         nodes.sh(node, put).expect(0);
         let before = state(&nodes);
-        let told = nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(2)));
+        let told = nodes.type_there(&format!("{setup}; [ $? = 1 ]"));
         assert!(words(&told).contains(said), "{told}");
         assert_eq!(state(&nodes), before, "{put}");
         nodes.sh(node, take).expect(0);
     }
     let before = state(&nodes);
-    let told = nodes.type_there(&format!("{} --dry-run", nodes.setup(2)));
+    let told = nodes.type_there(&format!("{setup} --dry-run"));
     for line in [
         "apt-get install",
         "server_id = 2",

@@ -65,7 +65,7 @@ fn back_up_and_add_a_node(flavour: &str, client: &'static str) {
     backup::check_checksums(nodes, client);
     backup::check_backup_and_restore(nodes, client);
 
-    let (device, link) = (nodes.fence_device(&["n3"]), used.second_link());
+    let (device, link) = (nodes.fence_device(&["n3"]), nodes.second_link());
     nodes.type_there(&format!("baton add n3 --fence '{device}' --second-link {link} --yes"));
     nodes.type_there("scp -p /root/.my.cnf n3: && baton switchover n3 --yes");
     used.check_application("n3");
@@ -134,16 +134,11 @@ impl Used {
         }
     }
 
-    /// The lab's IPv6 network.
-    fn second_link(&self) -> String {
-        format!("fd00:{}::/64", self.nodes.net.replace('.', ":"))
-    }
-
     fn set_up(&self, setup: &str) {
         let nodes = &self.nodes;
         nodes.sql("n1", "SET GLOBAL wait_timeout = 4242");
         let typed = setup.replace(" n1 n2 ", " N1 $NET.12 ");
-        let told = nodes.type_there(&format!("{typed} --second-link {}", self.second_link()));
+        let told = nodes.type_there(&format!("{typed} --second-link {}", nodes.second_link()));
         eprintln!("{told}");
         let told = words(&told);
         for phrase in [

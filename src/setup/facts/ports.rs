@@ -14,12 +14,43 @@ use crate::sys::deadline::Deadline;
 use crate::sys::meeting;
 use crate::sys::parallel::at_once;
 
-/// The only UDP port.
-const COROSYNC: u16 = 5405;
 const INTERVAL: Duration = Duration::from_millis(100);
+
+/// One of Corosync's networks. The database uses only the first.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Link {
+    First,
+    Second,
+}
+
+impl Link {
+    /// The only UDP port.
+    fn corosync_port(self) -> u16 {
+        match self {
+            Link::First => 5405,
+            Link::Second => 5406,
+        }
+    }
+
+    /// The members with their addresses on this link; none if the cluster does not have it.
+    pub(crate) fn members(self, members: &[Member]) -> Vec<Member> {
+        let on_link = |member: &Member| {
+            let address = match self {
+                Link::First => member.address,
+                Link::Second => member.second_address?,
+            };
+            Some(Member {
+                address,
+                ..member.clone()
+            })
+        };
+        members.iter().filter_map(on_link).collect()
+    }
+}
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct PortProbe {
+    link: Link,
     own: IpAddr,
     targets: Vec<SocketAddr>,
     duration: Duration,
@@ -47,6 +78,7 @@ enum Attempt {
 impl PortProbe {
     pub(crate) fn new(
         spec: &ClusterSpec,
+        link: Link,
         from: &Member,
         members: &[Member],
         port: u16,
@@ -55,21 +87,26 @@ impl PortProbe {
         let mut targets = Vec::new();
         for to in members.iter().filter(|to| *to != from) {
             if !spec.mode.is_adoption() {
-                targets.push(SocketAddr::new(to.address, COROSYNC));
+                targets.push(SocketAddr::new(to.address, link.corosync_port()));
             }
-            if !spec.is_witness(&from.name) && !spec.is_witness(&to.name) {
+            if link == Link::First && !spec.is_witness(&from.name) && !spec.is_witness(&to.name) {
                 targets.extend([port, meeting::PORT].map(|port| SocketAddr::new(to.address, port)));
             }
         }
         let own = from.address;
-        PortProbe { own, targets, duration }
+        PortProbe {
+            link,
+            own,
+            targets,
+            duration,
+        }
     }
 
     /// Does not listen on the database port: a server may be about to start.
     pub(crate) fn run(&self) -> PortReport {
         let deadline = Deadline::after(self.duration);
         let tcp = TcpListener::bind((self.own, meeting::PORT)).ok();
-        let udp = UdpSocket::bind((self.own, COROSYNC)).ok();
+        let udp = UdpSocket::bind((self.own, self.link.corosync_port())).ok();
         let udp = udp.filter(|udp| udp.set_read_timeout(Some(INTERVAL)).is_ok());
         let mut heard = BTreeSet::new();
         let attempts = std::thread::scope(|scope| {
@@ -83,7 +120,7 @@ impl PortProbe {
             });
             at_once(&self.targets, |target| (*target, self.attempt(*target, deadline)))
         });
-        let listened = [tcp.map(|_| meeting::PORT), udp.map(|_| COROSYNC)]
+        let listened = [tcp.map(|_| meeting::PORT), udp.map(|_| self.link.corosync_port())]
             .into_iter()
             .flatten()
             .collect();
@@ -97,7 +134,7 @@ impl PortProbe {
     fn attempt(&self, target: SocketAddr, deadline: Deadline) -> Attempt {
         let mut best = Attempt::Dropped;
         while !deadline.expired() {
-            if target.port() == COROSYNC {
+            if target.port() == self.link.corosync_port() {
                 // A datagram that the local firewall refuses does not arrive either.
                 let _ = UdpSocket::bind((self.own, 0)).and_then(|udp| udp.send_to(&[0], target));
                 best = Attempt::Sent;
@@ -115,7 +152,7 @@ impl PortProbe {
 }
 
 /// `reports` are in the order of `members`.
-pub(crate) fn blocked(members: &[Member], reports: &[PortReport]) -> Vec<Problem> {
+pub(crate) fn blocked(link: Link, members: &[Member], reports: &[PortReport]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (from, sender) in members.iter().zip(reports) {
         for (to, receiver) in members.iter().zip(reports) {
@@ -126,7 +163,7 @@ pub(crate) fn blocked(members: &[Member], reports: &[PortReport]) -> Vec<Problem
                     Attempt::Accepted => {}
                     Attempt::Sent if receiver.heard.contains(&from.address) => {}
                     Attempt::Sent | Attempt::Refused if !receiver.listened.contains(&port) => {}
-                    _ if port == COROSYNC => ports.push(format!("UDP {port}")),
+                    _ if port == link.corosync_port() => ports.push(format!("UDP {port}")),
                     _ => ports.push(format!("TCP {port}")),
                 }
             }
