@@ -23,9 +23,10 @@ pub(crate) fn holder(context: &ClusterContext, address: &Resource) -> Option<Str
     nodes.into_iter().find(|node| context.runs_on(&address.id, node))
 }
 
-/// Whether the node's agent allows reads.
-pub(crate) fn is_readable(context: &ClusterContext, node: &str) -> bool {
-    context.configuration.transient(node, attribute(&context.resource)) == Some("1")
+/// Whether the node's agent allows reads; unknown until its first monitor after the address was configured.
+pub(crate) fn is_readable(context: &ClusterContext, node: &str) -> Option<bool> {
+    let value = context.configuration.transient(node, attribute(&context.resource))?;
+    Some(value == "1")
 }
 
 fn ip(address: &Resource) -> &str {
@@ -57,7 +58,11 @@ pub(super) fn stopped(context: &ClusterContext, primary: Option<&str>) -> Vec<Pr
                 address.id
             );
             ("its target-role is Stopped".to_owned(), start)
-        } else if !context.nodes().iter().any(|node| is_readable(context, node)) {
+        } else if !context
+            .nodes()
+            .iter()
+            .any(|node| is_readable(context, node) == Some(true))
+        {
             let why = format!("no node has the attribute {}=1", attribute(&context.resource));
             (why, "crm_mon --one-shot --show-node-attributes".to_owned())
         } else {

@@ -202,7 +202,7 @@ fn vips_are_placed(context: &ClusterContext, primary: &str) -> bool {
     let has_replica = context
         .nodes()
         .iter()
-        .any(|node| is_healthy(node) && readers::is_readable(context, node));
+        .any(|node| is_healthy(node) && readers::is_readable(context, node) != Some(false));
     let is_placed =
         |address: &Resource| readers::holder(context, address).is_some_and(|node| node != primary || !has_replica);
     context.addresses_are_on(primary) && readers::addresses(context).iter().all(is_placed)
