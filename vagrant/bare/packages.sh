@@ -19,10 +19,12 @@ case ${LAB_FLAVOUR:?is not set} in
         installed+=(keepalived)
         # percona-toolkit conflicts with Debian's MySQL. The last two are for a cluster that `baton setup --adopt` takes over.
         offered+=(mariadb-backup percona-toolkit mariadb-plugin-cracklib-password-check resource-agents bc)
-        # For the tests of the web site.
-        offered+=(wordpress wordpress-theme-twentytwentyfive apache2 libapache2-mod-php lsyncd rsync)
         ;;
 esac
+# For the tests of the web site. Debian 12 does not have this theme.
+if [[ $LAB_FLAVOUR == trixie ]]; then
+    offered+=(wordpress wordpress-theme-twentytwentyfive apache2 libapache2-mod-php lsyncd rsync)
+fi
 
 make_repository() {
     mkdir -p "$repository"
