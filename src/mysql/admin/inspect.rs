@@ -70,7 +70,7 @@ impl Host {
             .into_iter()
             .filter_map(|check| Some(check.err()?.to_string()))
             .collect();
-        if let Ok(Some(errors)) = options::rejection(&config) {
+        if let Ok(Some(errors)) = options::rejection(&config, options::QUICK_LIMIT) {
             problems.push(format!(
                 "the server will not start with its current configuration: {errors}"
             ));

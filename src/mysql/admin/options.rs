@@ -19,8 +19,10 @@ use crate::sys::deadline::Deadline;
 const HELP: &[&str] = &["--help", "--verbose"];
 const REQUEST: &str = "check-options";
 const REPLY: &str = "checked-options";
-/// For the server binary, which usually needs 0.1 s.
-const CHECK: Duration = Duration::from_secs(5);
+/// For the server binary, which usually needs 0.1 s, where the caller can do without the result.
+pub(super) const QUICK_LIMIT: Duration = Duration::from_secs(5);
+/// Setup cannot, and the machine may be very busy.
+pub(super) const SETUP_LIMIT: Duration = Duration::from_secs(60);
 /// For the agent. That of an older release never replies.
 const REPLY_WITHIN: Duration = Duration::from_secs(15);
 const STEP: Duration = Duration::from_millis(100);
@@ -35,8 +37,8 @@ struct Reply {
 ///
 /// # Errors
 /// When the server binary cannot be run.
-pub(super) fn rejection(config: &Config) -> Result<Option<String>> {
-    let (binary, deadline) = (daemon::binary(config)?, Deadline::after(CHECK));
+pub(super) fn rejection(config: &Config, limit: Duration) -> Result<Option<String>> {
+    let (binary, deadline) = (daemon::binary(config)?, Deadline::after(limit));
     let mode = match daemon::product(&binary, deadline)?.family {
         Family::MariaDb => HELP,
         Family::MySql => &["--validate-config"],
@@ -44,7 +46,7 @@ pub(super) fn rejection(config: &Config) -> Result<Option<String>> {
     let output = dry_start(config, mode)?.run(deadline)?;
     // Without its data directory the binary does not know the installed plugins, but the running server does.
     let is_known = |name: &str| {
-        let connection = connect::local_connection(config, CHECK);
+        let connection = connect::local_connection(config, limit);
         connection.is_ok_and(|mut connection| dialect::has_option(&mut connection, name).unwrap_or(false))
     };
     let errors = errors(&output.stderr, is_known);
@@ -55,7 +57,7 @@ pub(super) fn rejection(config: &Config) -> Result<Option<String>> {
 
 /// Those of these variables and values that a restart would change. A variable that no option can set is left out.
 pub(super) fn changed_by_restart(config: &Config, variables: &[(&str, &str)]) -> Result<Vec<String>> {
-    let help = dry_start(config, HELP)?.run(Deadline::after(CHECK))?.stdout;
+    let help = dry_start(config, HELP)?.run(Deadline::after(SETUP_LIMIT))?.stdout;
     let changed = variables.iter().filter(|(name, value)| differs(&help, name, value));
     Ok(changed.map(|(name, _)| (*name).to_owned()).collect())
 }
@@ -132,7 +134,7 @@ pub(in crate::mysql) fn answer(context: &Context, config: &Config) -> Result<()>
     let cluster = Cluster::open(context)?;
     for (_, request) in cluster.private_of_all(&fact(&context.instance, REQUEST))? {
         if request.split(' ').next() == Some(&cluster.node) {
-            let rejection = rejection(config)?;
+            let rejection = rejection(config, QUICK_LIMIT)?;
             let json = serde_json::to_string(&Reply { request, rejection });
             let json = json.map_err(|error| Error::State(format!("cannot write JSON: {error}")))?;
             cluster.set_private(&fact(&context.instance, REPLY), &json)?;

@@ -110,7 +110,7 @@ pub(crate) fn look_at_standalone(login: Option<&AdminLogin>) -> Result<Option<In
     if let Some(settings) = &mut server.settings {
         settings.tables = survey::risky_tables(&config)?;
         // Without a login, the options of an installed plugin would look mistyped.
-        server.rejection = options::rejection(&config)?;
+        server.rejection = options::rejection(&config, options::SETUP_LIMIT)?;
         // MySQL marks a variable as changed after any client's SET SESSION, too.
         if server.product.family == Family::MySql {
             let marked = settings.runtime_changes.iter();
@@ -182,7 +182,7 @@ pub(crate) fn room(datadir: &Path) -> Room {
 
 /// The errors with which the server would refuse to start; none if it accepts its options.
 pub(crate) fn rejection(parameters: &Parameters) -> Result<Option<String>> {
-    options::rejection(&config_of(parameters)?)
+    options::rejection(&config_of(parameters)?, options::SETUP_LIMIT)
 }
 
 /// Keeps any server from starting on this node until `baton rebuild` has brought the data.
