@@ -33,5 +33,7 @@ mod others;
 mod readers;
 #[path = "server/roles.rs"]
 mod roles;
+#[path = "server/socket_lock.rs"]
+mod socket_lock;
 #[path = "server/start.rs"]
 mod start;

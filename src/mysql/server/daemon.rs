@@ -17,7 +17,7 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Uid, setgid, setgroups, setsid, setuid};
 
-use super::{plugins, watched};
+use super::{plugins, socket_lock, watched};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::config::configured::Configured;
@@ -30,7 +30,7 @@ use crate::sys::files;
 use crate::sys::passwd::{self, Account};
 use crate::sys::process::{self, Process};
 
-const SERVER_NAMES: [&str; 2] = ["mariadbd", "mysqld"];
+pub(super) const SERVER_NAMES: [&str; 2] = ["mariadbd", "mysqld"];
 const BINARIES: [&str; 4] = [
     "/usr/sbin/mariadbd",
     "/usr/libexec/mariadbd",
@@ -148,11 +148,12 @@ pub(crate) fn check_datadir(config: &Config, account: &Account) -> Result<()> {
     })
 }
 
-/// Creates the directories of the socket and the pid file, and the log, which it returns.
+/// Prepares the directories of the socket and the pid file, and the log, which it returns.
 pub(super) fn prepare_files(config: &Config, account: &Account) -> Result<File> {
     for file in [&config.socket, &config.pid] {
         make_directory_of(file, account)?;
     }
+    socket_lock::remove_if_stale(config)?;
     startup_output(config, account)
 }
 

@@ -18,6 +18,7 @@ pub(super) mod read_only;
 pub(super) mod rotation;
 pub(super) mod row_changes;
 pub(super) mod salvage;
+mod socket_lock;
 pub(super) mod stop_replication;
 pub(crate) mod tables;
 pub(super) mod unit;
