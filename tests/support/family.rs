@@ -169,6 +169,7 @@ const MYSQL: Family = Family {
         include_str!("../../vagrant/provision/mysql-small.cnf"),
         "innodb_redo_log_capacity=8M\ninnodb_doublewrite=OFF\ngtid_mode=ON\nenforce_gtid_consistency=ON\n\
          log_replica_updates=1\nrelay_log_recovery=OFF\nreplica_preserve_commit_order=ON\nreplica_parallel_workers=16\n\
+         loose_binlog_transaction_dependency_tracking=WRITESET\n\
          replica_net_timeout=4\nplugin_load_add=semisync_source.so\nplugin_load_add=semisync_replica.so\n"
     ),
     open_settings: "read_only=0\nsuper_read_only=0\nrpl_semi_sync_source_enabled=1\nskip_replica_start=0\n",
