@@ -166,9 +166,7 @@ impl Executor<'_> {
                 output::say_painted(Colour::Red, &Error::from(failure).to_string());
                 output::say("The rollback is incomplete, and the database may be down. To finish it by hand:");
                 for node in first.iter().chain(&rest) {
-                    let journal: Vec<Change> = session::query(node, &Task::Journal).unwrap_or_default();
-                    let step = Step::on("", Phase::Completion, &node.name, journal);
-                    output::say(&step.commands().join("\n"));
+                    output::say(&remaining_rollback(&node.name, session::query(node, &Task::Journal)));
                 }
                 return false;
             }
@@ -208,6 +206,17 @@ pub(crate) fn confirm_and_run(
     Ok(health)
 }
 
+/// The commands that finish a node's rollback, or a comment that says why there are none.
+fn remaining_rollback(node: &str, journal: Result<Vec<Change>>) -> String {
+    match journal {
+        Ok(changes) if changes.is_empty() => format!("### {node} has nothing left to roll back."),
+        Ok(changes) => Step::on("", Phase::Completion, node, changes).commands().join("\n"),
+        Err(_) => {
+            format!("### {node} does not respond, and may have changes left. Rerun the command when it responds.")
+        }
+    }
+}
+
 /// The first sentence of a step's title.
 fn heading(step: &Step) -> &str {
     step.title.split(". ").next().unwrap_or_default()
@@ -228,4 +237,18 @@ fn await_replicas(nodes: &[String]) -> Result<Health> {
         output::say(&error.to_string());
     }
     Ok(Health::Fine)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unreachable_node_is_not_shown_as_rolled_back() {
+        let lost = Error::State("the SSH connection was lost".to_owned());
+        assert!(remaining_rollback("n3", Err(lost)).contains("n3 does not respond"));
+        assert!(remaining_rollback("n2", Ok(Vec::new())).contains("n2 has nothing left"));
+        let pending = vec![Change::AllowStart("mariadb.service".to_owned())];
+        assert!(remaining_rollback("n1", Ok(pending)).contains("systemctl daemon-reload"));
+    }
 }

@@ -142,7 +142,11 @@ pub(super) fn await_promotion() -> Result<()> {
     let mut context = context()?;
     let (node, mut problems) = (context.own_name.clone(), String::new());
     let promoted = Deadline::after(PROMOTION_LIMIT).poll("the promotion", INTERVAL, || {
-        context.refresh()?;
+        // One slow reply from Pacemaker is no reason for a rollback, which restarts the server again.
+        if let Err(error) = context.refresh() {
+            problems = format!(": {error}");
+            return Ok(None);
+        }
         let overview = context.overview()?;
         let own = overview.member(&node);
         if let Some(shortened) = context.start_failure(&node) {
@@ -157,7 +161,7 @@ pub(super) fn await_promotion() -> Result<()> {
         let summary = summarize(&context, &overview);
         problems = summary
             .problems_of(&node)
-            .map(|found| format!(": {}", found.problem))
+            .map(|found| format!("; {}", found.problem))
             .collect();
         let is_writable = own.is_some_and(Member::is_writable) && context.addresses_are_on(&node);
         Ok((is_writable && context.primary().as_ref() == Some(&node)).then_some(()))
@@ -184,7 +188,9 @@ pub(super) fn await_vips() -> Result<()> {
     Deadline::after(PROMOTION_LIMIT).poll(waiting_for, INTERVAL, || {
         // Until Pacemaker has restarted a changed resource, its status is that of the old address.
         context.await_idle(PATIENT);
-        context.refresh()?;
+        if context.refresh().is_err() {
+            return Ok(None);
+        }
         Ok(context
             .primary()
             .filter(|primary| vips_are_placed(&context, primary))
