@@ -54,9 +54,9 @@ pub(super) fn take(
     drop(listener);
     cluster.delete_private(&name)?;
     let (mut stream, total) = stream?;
-    let failure = |otherwise: String| {
+    let donor_error = || {
         let reported = reported_error(&cluster, &context.instance, &request);
-        Error::State(reported.map_or(otherwise, |error| format!("donor {from} reports: {error}")))
+        reported.map(|error| format!("donor {from} reports: {error}"))
     };
     // The old data may go for it: not before something comes.
     if !stream.fill_buf().is_ok_and(|bytes| !bytes.is_empty()) {
@@ -64,7 +64,7 @@ pub(super) fn take(
             "donor {from} could not start the copy: for the reason, run `grep copy \
                  /var/log/pacemaker/pacemaker.log` there"
         );
-        return Err(failure(text));
+        return Err(Error::State(donor_error().unwrap_or(text)));
     }
     make_room(total)?;
     let mut counted = Counted {
@@ -77,9 +77,11 @@ pub(super) fn take(
     let unpacked = unpack(config, &target)?.feed(&mut counted, Deadline::after(LONGEST));
     if let Some(how) = counted.broken {
         let megabytes = counted.progress.done / 1_000_000;
-        return Err(failure(format!(
+        // After a network failure, the donor reports only a broken pipe.
+        let report = donor_error().map(|error| format!("; {error}")).unwrap_or_default();
+        return Err(Error::State(format!(
             "the copy from {from} was interrupted after {megabytes} MB ({how}): the donor's server, its host or the \
-             network failed"
+             network failed{report}"
         )));
     }
     unpacked?;
