@@ -109,6 +109,7 @@ pub(super) fn virtual_ips(context: &ClusterContext, node: &str) -> Vec<String> {
 
 /// The first line of the status. `primary` is empty if there is none.
 pub(super) fn headline(context: &ClusterContext, overview: &Overview, service: Service, primary: &str) -> String {
+    let reads = super::readers::describe(context);
     let text = match service {
         Service::Available => {
             let mut text = format!("{primary} is primary");
@@ -119,11 +120,11 @@ pub(super) fn headline(context: &ClusterContext, overview: &Overview, service: S
             if !ips.is_empty() {
                 text += &format!(" and serves {}", ips.join(", "));
             }
-            text + "." + &super::readers::describe(context)
+            text + "." + &reads
         }
-        Service::CommitsBlocked => format!("{primary} is primary, but its commits are blocked."),
-        Service::NoVirtualIp => format!("{primary} is primary, but does not have the virtual IP."),
-        Service::PrimaryReadOnly => format!("{primary} is primary, but its server is read-only."),
+        Service::CommitsBlocked => format!("{primary} is primary, but its commits are blocked.{reads}"),
+        Service::NoVirtualIp => format!("{primary} is primary, but does not have the virtual IP.{reads}"),
+        Service::PrimaryReadOnly => format!("{primary} is primary, but its server is read-only.{reads}"),
         Service::PrimaryUnreachable => format!("{primary} is primary, but its server is unreachable."),
         Service::PrimaryLost => format!("{primary}, the primary, is lost: writes are unavailable."),
         Service::NoPrimary => "No node is primary: writes are unavailable.".to_owned(),

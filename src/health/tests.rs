@@ -110,7 +110,7 @@ fn a_reader_virtual_ip_is_not_expected_on_the_primary() {
         <instance_attributes><nvpair name="ip" value="192.0.2.101"/></instance_attributes></primitive></resources><constraints>
         <rsc_location rsc="reads"><rule><expression attribute="readable"/></rule></rsc_location>
         <rsc_colocation rsc="reads" with-rsc="db-clone" with-rsc-role="Promoted" score="-100"/></constraints>"#;
-    let (mut context, overview) = cluster_with(PAIR, ("</resources><constraints/>", reader));
+    let (mut context, mut overview) = cluster_with(PAIR, ("</resources><constraints/>", reader));
     has_problem(&summarize(&context, &overview), "192.0.2.101 is not running", "crm_mon");
     context.cluster.as_mut().unwrap().instances.push(Instance {
         resource: "reads".to_owned(),
@@ -120,6 +120,9 @@ fn a_reader_virtual_ip_is_not_expected_on_the_primary() {
     let summary = summarize(&context, &overview);
     assert_eq!((summary.state, summary.service), (Health::Fine, Service::Available));
     assert!(summary.summary[0].ends_with(" n2 serves reads at 192.0.2.101."));
+    overview.members[0].stalled = true;
+    let summary = summarize(&context, &overview);
+    assert!(summary.summary[0].ends_with("commits are blocked. n2 serves reads at 192.0.2.101."));
 }
 
 #[test]
