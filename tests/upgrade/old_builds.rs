@@ -16,6 +16,13 @@ fn install(lab: &Lab, node: usize, binary: &Path) {
     std::os::unix::fs::symlink(binary, agent).unwrap();
 }
 
+/// The old releases require a synced relay log, and left the applier at the server's defaults.
+fn use_old_settings(option_file: &Path) {
+    let text = std::fs::read_to_string(option_file).unwrap();
+    let kept = Vec::from_iter(text.lines().filter(|line| !line.contains("_parallel_")));
+    std::fs::write(option_file, kept.join("\n") + "\nsync_relay_log=1\n").unwrap();
+}
+
 /// A cluster that the old build has started and promoted, with no state from the current one.
 fn serving(commit: &str) -> Lab {
     let binary = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("target/old-builds/{commit}/stage/usr/sbin/baton"));
@@ -32,6 +39,7 @@ fn serving(commit: &str) -> Lab {
     for node in ALL {
         std::fs::remove_file(lab.kept(node, "record.json")).unwrap();
         install(&lab, node, &binary);
+        use_old_settings(&lab.server(node).path("my.cnf"));
     }
     lab.transition().start(&ALL).carry_out();
     let lab = lab.serve();
