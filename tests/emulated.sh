@@ -36,11 +36,12 @@ boot() {
     power_on "$node"
 }
 
+# norandmaps: with fixed addresses, the emulator can reuse what it has translated for an earlier process.
 power_on() {
     local node=$1
     qemu-system-x86_64 -m 1500 -display none -serial "file:$work/$node.log" -device i6300esb -device virtio-rng \
         -kernel "$work/root/vmlinuz" -initrd "$work/root/initrd.img" \
-        -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off net.ifnames=0 systemd.hostname=$node" \
+        -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off norandmaps net.ifnames=0 systemd.hostname=$node" \
         -drive "file=$work/$node.disk,format=raw,if=virtio,cache=unsafe" \
         -nic "tap,ifname=$node,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:1${node#n}" &
     machines[$node]=$!
