@@ -1,16 +1,10 @@
 //! A cluster with everything around it: alerts, Prometheus, the status page, HAProxy, the reader virtual IP and a DNS name.
 
-#[path = "monitoring/alerts.rs"]
 mod alerts;
-#[path = "monitoring/browser.rs"]
 mod browser;
-#[path = "monitoring/haproxy.rs"]
 mod haproxy;
-#[path = "monitoring/page.rs"]
 mod page;
-#[path = "monitoring/prometheus.rs"]
 mod prometheus;
-#[path = "monitoring/webhook.rs"]
 mod webhook;
 
 use super::*;
@@ -20,47 +14,46 @@ use page::Page;
 use prometheus::Prometheus;
 use webhook::Behaviour;
 
-const PATIENCE: Duration = Duration::from_secs(180);
 /// Its name is HTML, and its row is personal data.
-const TABLE: &str = "shop.`<img src=x onerror=document.title=1>`";
+const TABLE: &str = "app.`<img src=x onerror=document.title=1>`";
 const ROW: &str = "ann@example.com";
 
 #[test]
 fn a_failover_and_a_broken_replica_are_reported_and_routed_around() {
-    let nodes = Nodes::start(2, "trixie");
-    go_through_a_failover(&nodes, "mariadb");
+    let nodes = Nodes::start(2, Flavour::Trixie);
+    go_through_a_failover(&nodes);
 }
 
 #[test]
-#[ignore = "eight minutes"]
+#[ignore = "release check"]
 fn every_problem_of_a_mysql_cluster_is_reported() {
-    let nodes = Nodes::start(2, "sid");
-    let inbox = go_through_a_failover(&nodes, "mysql");
+    let nodes = Nodes::start(2, Flavour::Sid);
+    let inbox = go_through_a_failover(&nodes);
     let stall = "(pkill -STOP -x mysqld; sleep 4; pkill -CONT -x mysqld) &
         for _ in $(seq 30); do curl --silent --fail http://$NET.12:8008/primary || failed=yes; sleep 0.2; done; wait; [ -z \"$failed\" ]";
     nodes.sh("n2", stall).expect(0);
     alerts::check_other_problems(&nodes, &inbox);
     // The hook's name server runs on n1, which may lose power next.
-    nodes.type_there("crm_resource --resource db --delete-parameter post_promote_hook");
+    nodes.run_on_n1("crm_resource --resource db --delete-parameter post_promote_hook");
     alerts::check_loss_of_the_sender(&nodes, &inbox);
 }
 
 #[test]
-#[ignore = "five minutes"]
+#[ignore = "release check"]
 fn monitoring_is_added_to_a_running_cluster_and_follows_its_members() {
-    let nodes = Nodes::start(3, "trixie");
-    nodes.type_there(&nodes.setup(2));
+    let nodes = Nodes::start(3, Flavour::Trixie);
+    nodes.run_on_n1(&nodes.setup(2));
     nodes.sh("n1", "baton alerts").expect(1);
     let refusal = words(&nodes.sh("n1", "baton alerts set --mail dba --yes").expect(1).stdout);
     assert!(refusal.contains("n2: /usr/sbin/sendmail is not installed"), "{refusal}");
     let inbox = Inbox::prepare(&nodes, &["n1", "n2", "n3"]);
-    nodes.type_there(&format!("{} --serve {}", nodes.setup(2), inbox.setup_options()));
-    nodes.type_there(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
+    nodes.run_on_n1(&format!("{} --serve {}", nodes.setup(2), inbox.setup_options()));
+    nodes.run_on_n1(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
     nodes.until("n3", "baton alerts && curl --fail http://127.0.0.1:8008/replica");
     nodes.sh("n1", "curl http://n3:8008/").expect(7);
     alerts::check_pacemaker_agent(&nodes, &inbox);
     alerts::check_loss_of_the_sender(&nodes, &inbox);
-    nodes.type_there("baton remove n3 --yes && baton alerts off --yes");
+    nodes.run_on_n1("baton remove n3 --yes && baton alerts off --yes");
     let is_clean = "! ls /etc/baton/alerts.json && ! systemctl is-enabled baton-observer";
     nodes
         .sh(
@@ -76,12 +69,12 @@ fn monitoring_is_added_to_a_running_cluster_and_follows_its_members() {
         .expect(0);
 }
 
-fn go_through_a_failover<'a>(nodes: &'a Nodes, client: &str) -> Inbox<'a> {
+fn go_through_a_failover(nodes: &Nodes) -> Inbox<'_> {
     let inbox = Inbox::prepare(nodes, &["n1", "n2"]);
     nodes.start_client();
     nodes.sql("n1", &format!("CREATE TABLE {TABLE} (mail VARCHAR(50) PRIMARY KEY)"));
     let (setup, reader) = (nodes.setup(2), addresses::READER);
-    let told = nodes.type_there(&format!(
+    let told = nodes.run_on_n1(&format!(
         "{setup} --reader-address {reader}/24 --serve=node {}",
         inbox.setup_options()
     ));
@@ -92,10 +85,10 @@ fn go_through_a_failover<'a>(nodes: &'a Nodes, client: &str) -> Inbox<'a> {
     let (prometheus, mut page) = (Prometheus::start(nodes), Page::open(nodes, "n2"));
     prometheus.await_nodes("baton_role{role=\"primary\"} == 1", &["n1"]);
     page.await_text("n1 is primary since");
-    let (proxy, reads) = (Proxy::start(nodes), addresses::start_reading(nodes));
+    let (mut proxy, reads) = (Proxy::start(nodes), addresses::start_reading(nodes));
 
     inbox.webhook.behave(Behaviour::Hang);
-    a_failover_loses_nothing(nodes, client);
+    a_failover_loses_nothing(nodes);
     hooks::assert_name_resolves_to(nodes, "n2");
     addresses::check_reads_after_failover(reads);
     check_routes(nodes, "n2", "n1");
@@ -136,7 +129,7 @@ fn curl(arguments: &[&str]) -> (u16, String) {
             "--noproxy",
             "*",
             "--max-time",
-            "10",
+            &max_time(10),
             "--write-out",
             "%{http_code}",
         ])
@@ -147,7 +140,7 @@ fn curl(arguments: &[&str]) -> (u16, String) {
 }
 
 fn authority(nodes: &Nodes, node: &str) -> String {
-    format!("{}.1{}:8008", nodes.net, node.trim_start_matches('n'))
+    format!("{}:8008", nodes.address(node))
 }
 
 fn get(nodes: &Nodes, node: &str, path: &str) -> (u16, String) {
@@ -169,13 +162,13 @@ fn passed_checks(nodes: &Nodes, node: &str) -> String {
 fn check_routes(nodes: &Nodes, primary: &str, replica: &str) {
     for (node, role) in [(primary, "primary"), (replica, "replica?lag=10s")] {
         let expected = format!("{role} read-only health liveness readiness");
-        support::eventually(&expected, PATIENCE, || {
+        eventually(&expected, PATIENCE, || {
             (passed_checks(nodes, node) == expected).then_some(())
         });
     }
     let cluster: serde_json::Value = serde_json::from_str(&get(nodes, primary, "cluster").1).unwrap();
     assert_eq!(cluster["primary"], primary);
-    let user = nodes.type_there("ps -o uid= -p $(systemctl show --value --property MainPID baton-serve)");
+    let user = nodes.run_on_n1("ps -o uid= -p $(systemctl show --value --property MainPID baton-serve)");
     assert_ne!(user.trim(), "0");
 }
 

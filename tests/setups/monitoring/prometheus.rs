@@ -65,7 +65,7 @@ impl Prometheus {
             format!("http://{}/api/v1/query", self.address),
             format!("query={query}"),
         );
-        support::eventually(&query, PATIENCE, || {
+        eventually(&query, PATIENCE, || {
             let answer: Value = serde_json::from_str(&curl(&["--data-urlencode", &query, &url]).1).ok()?;
             let samples = answer["data"]["result"].as_array()?.iter();
             let nodes = samples.map(|sample| sample["metric"]["node"].as_str().unwrap_or_default());

@@ -4,19 +4,19 @@ use super::*;
 
 pub(super) const ALERT_PROGRAM: &str =
     "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
-const CUSTOMERS: &str = "USE shop; CREATE TABLE `our customers` (id INT PRIMARY KEY, mail VARCHAR(30) UNIQUE, note TEXT,
+const CUSTOMERS: &str = "USE app; CREATE TABLE `our customers` (id INT PRIMARY KEY, mail VARCHAR(30) UNIQUE, note TEXT,
         tag BINARY(3) DEFAULT X'FF2700', seen TIMESTAMP(3) NULL DEFAULT '2026-03-04 05:06:07.891', born DATE DEFAULT '1990-01-02',
         size ENUM('S', 'L') DEFAULT 'L', weight FLOAT DEFAULT 1.1, price DECIMAL(6, 2) DEFAULT -3.50, extra JSON);
     CREATE TABLE devices (id BINARY(2) PRIMARY KEY, owner TEXT);
     INSERT INTO `our customers` (id, note) VALUES (10, 'old'), (11, 'old'), (12, 'old');
     INSERT INTO devices VALUES (X'FE00', 'old')";
-const ON_N1: &str = r"USE shop; BEGIN; INSERT INTO `our customers` (id, note) VALUES (1, 'ann-on-n1'), (20, 'unaffected'); COMMIT;
+const ON_N1: &str = r"USE app; BEGIN; INSERT INTO `our customers` (id, note) VALUES (1, 'ann-on-n1'), (20, 'unaffected'); COMMIT;
     UPDATE `our customers` SET note = 'later on n1' WHERE id = 1;
     INSERT INTO `our customers` (id, mail) VALUES (2, 'same@example.org');
     DELETE FROM `our customers` WHERE id IN (10, 12);
     UPDATE `our customers` SET note = 'updated on n1' WHERE id = 11;
     DELETE FROM devices";
-const ON_N2: &str = r#"USE shop; INSERT INTO `our customers` (id, note, extra) VALUES (1, 'bob-on-n2''s \\ \n', '{"a": 1}');
+const ON_N2: &str = r#"USE app; INSERT INTO `our customers` (id, note, extra) VALUES (1, 'bob-on-n2''s \\ \n', '{"a": 1}');
     INSERT INTO `our customers` (id, mail) VALUES (3, 'SAME@example.org'), (21, 'unaffected');
     UPDATE `our customers` SET note = 'updated on n2' WHERE id = 10;
     DELETE FROM `our customers` WHERE id IN (11, 12);
@@ -46,7 +46,7 @@ pub(super) fn resolve_in_favour_of_n2(nodes: &Nodes) {
     let status = nodes.sh("n1", "baton status").expect(1).stdout;
     for part in [
         "error 1062",
-        "shop.our customers where `id`=1",
+        "app.our customers where `id`=1",
         "ann-on-n1",
         "bob-on-n2",
         "baton repair --keep n2",
@@ -57,20 +57,20 @@ pub(super) fn resolve_in_favour_of_n2(nodes: &Nodes) {
         "n1",
         "{ cat /root/alerts; ssh n2 cat /root/alerts; } | grep 'Write conflict' | grep ann-on-n1",
     );
-    support::eventually("the conflict at /cluster", PATIENCE, || {
+    eventually("the conflict at /cluster", PATIENCE, || {
         get(nodes, "n1", "cluster").contains("conflict").then_some(())
     });
     let public = ["cluster", "metrics", ""].map(|route| get(nodes, "n1", route)).concat();
     assert!(!public.contains("ann-on-n1"), "{public}");
     nodes.sh("n1", "baton repair n1 --yes").expect(1);
 
-    let told = nodes.type_there("baton repair --keep n2 --yes");
+    let told = nodes.run_on_n1("baton repair --keep n2 --yes");
     assert!(told.contains("These rows now have the version of n2"), "{told}");
     await_equal(nodes, "`our customers`");
     await_equal(nodes, "devices");
-    let query = "SELECT id, mail, note FROM shop.`our customers` ORDER BY id; SELECT HEX(id), owner FROM shop.devices";
+    let query = "SELECT id, mail, note FROM app.`our customers` ORDER BY id; SELECT HEX(id), owner FROM app.devices";
     assert_eq!(BOTH.map(|node| nodes.sql(node, query)), [EXPECTED; 2]);
-    let unchanged = "SELECT DISTINCT HEX(tag), seen, born, size, weight, price FROM shop.`our customers`";
+    let unchanged = "SELECT DISTINCT HEX(tag), seen, born, size, weight, price FROM app.`our customers`";
     assert_eq!(
         nodes.sql("n1", unchanged),
         "FF2700\t2026-03-04 05:06:07.891\t1990-01-02\tL\t1.1\t-3.50\n"
@@ -84,22 +84,22 @@ pub(super) fn resolve_in_favour_of_n2(nodes: &Nodes) {
 pub(super) fn rebuild_where_repair_is_impossible(nodes: &Nodes) {
     nodes.sql(
         "n1",
-        "CREATE TRIGGER shop.audit AFTER INSERT ON shop.orders FOR EACH ROW INSERT INTO shop.log VALUES (@@server_id);
-        CREATE TABLE shop.marker (id INT PRIMARY KEY)",
+        "CREATE TRIGGER app.audit AFTER INSERT ON app.orders FOR EACH ROW INSERT INTO app.log VALUES (@@server_id);
+        CREATE TABLE app.marker (id INT PRIMARY KEY)",
     );
     await_equal(nodes, "marker");
-    write_concurrently(nodes, ["INSERT INTO shop.orders VALUES (1)"; 2]);
+    write_concurrently(nodes, ["INSERT INTO app.orders VALUES (1)"; 2]);
     await_status(nodes, "n1", "write conflict");
     let refusal = words(&nodes.sh("n1", "baton repair --keep n1 --yes").expect(2).stdout);
     assert!(
         refusal.contains("a trigger would change more") && refusal.contains("baton rebuild n2"),
         "{refusal}"
     );
-    nodes.type_there("baton rebuild n2 --yes");
+    nodes.run_on_n1("baton rebuild n2 --yes");
     nodes.until("n1", "baton status");
     for (node, id) in [("n1", 2), ("n2", 3)] {
-        nodes.sql(node, &format!("INSERT INTO shop.orders VALUES ({id})"));
+        nodes.sql(node, &format!("INSERT INTO app.orders VALUES ({id})"));
     }
     await_equal(nodes, "log");
-    assert_eq!(nodes.sql("n2", "SELECT COUNT(*) FROM shop.log"), "3\n");
+    assert_eq!(nodes.sql("n2", "SELECT COUNT(*) FROM app.log"), "3\n");
 }

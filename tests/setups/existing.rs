@@ -18,18 +18,18 @@ const PAIR: &str = r#"
 
 /// Nobody who uses the address notices more than one restart.
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_pair_with_keepalived_becomes_a_cluster() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     ["n1", "n2"]
         .iter()
         .for_each(|node| drop(nodes.sh(node, PAIR).expect(0)));
     nodes.start_client();
-    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
-    nodes.wait_for_writes();
+    nodes.write_to_vip();
+    let began = Instant::now();
     let [setup] = migration::prepare(&nodes, &["n1", "n2"], "keepalived");
     nodes.sh("n1", BROKEN).expect(0);
-    nodes.type_there(&format!("({setup}); [ $? = 2 ] && {FIXED}"));
+    nodes.run_on_n1(&format!("({setup}); [ $? = 2 ] && {FIXED}"));
     nodes.wait_for_writes();
     for node in ["n1", "n2"] {
         nodes
@@ -39,9 +39,9 @@ fn a_pair_with_keepalived_becomes_a_cluster() {
             )
             .expect(0);
     }
-    nodes.type_there(&setup);
+    nodes.run_on_n1(&setup);
     nodes.wait_for_writes();
-    eprintln!("writes interrupted for {:?}", nodes.longest_gap());
+    eprintln!("writes interrupted for {:?}", nodes.longest_gap(began));
     for node in ["n1", "n2"] {
         let left = nodes.sh(node, "pgrep -x keepalived; systemctl is-enabled keepalived");
         assert_eq!(left.stdout, "disabled\n", "{node}");
@@ -88,7 +88,7 @@ fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted_and_backed_up() {
 }
 
 #[test]
-#[ignore = "three minutes"]
+#[ignore = "release check"]
 fn a_cluster_with_the_mysql_agent_of_heartbeat_is_adopted() {
     adopt(
         &OTHER_AGENT
@@ -98,36 +98,37 @@ fn a_cluster_with_the_mysql_agent_of_heartbeat_is_adopted() {
 }
 
 fn adopt(configuration: &str) -> Nodes {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
-    nodes.type_there(configuration);
+    nodes.run_on_n1(configuration);
     nodes.until("n1", "ip address | grep $VIP");
     nodes.start_client();
-    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
-    let told = nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(2)));
+    nodes.write_to_vip();
+    let told = nodes.run_on_n1(&format!("{}; [ $? = 1 ]", nodes.setup(2)));
     assert!(told.contains("--adopt"), "{told}");
 
     let [adopt] = migration::prepare(&nodes, &["n1", "n2"], "Pacemaker with a promotable clone");
     nodes.sh("n1", BROKEN).expect(0);
-    let told = words(&nodes.type_there(&format!("({adopt}); [ $? = 2 ]")));
+    let told = words(&nodes.run_on_n1(&format!("({adopt}); [ $? = 2 ]")));
     assert!(told.contains("All nodes were rolled back"), "{told}");
     nodes.until(
         "n1",
         "crm_mon --one-shot --show-detail | grep 'ocf:heartbeat:m.*Unpromoted n2'",
     );
     nodes.wait_for_writes();
-    nodes.sh("n1", &format!("{FIXED}; true >/tmp/times")).expect(0);
-    eprintln!("{}", nodes.type_there(&adopt));
-    eprintln!("writes interrupted for {:?}", nodes.longest_gap());
-    assert!(nodes.type_there(&adopt).contains("n1 is already the primary"));
-    nodes.type_there("mariadb --execute 'SELECT @@max_connections' | grep 222");
+    nodes.sh("n1", FIXED).expect(0);
+    let began = Instant::now();
+    eprintln!("{}", nodes.run_on_n1(&adopt));
+    eprintln!("writes interrupted for {:?}", nodes.longest_gap(began));
+    assert!(nodes.run_on_n1(&adopt).contains("n1 is already the primary"));
+    nodes.run_on_n1("mariadb --execute 'SELECT @@max_connections' | grep 222");
     nodes
         .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
         .expect(0);
-    a_failover_loses_nothing(&nodes, "mariadb");
+    a_failover_loses_nothing(&nodes);
     nodes
 }
 
@@ -146,45 +147,53 @@ const PECULIARITIES: &str = r#"
     systemctl restart $client"#;
 
 #[test]
-#[ignore = "three minutes"]
-fn a_server_keeps_its_certificate_and_its_command_line_options() {
-    for (flavour, client) in [("trixie", "mariadb"), ("sid", "mysql")] {
-        let nodes = Nodes::start(2, flavour);
-        nodes.type_there(PECULIARITIES);
-        let refusal = words(&nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(2))));
-        assert!(refusal.contains("would lose --max-connections"), "{refusal}");
-        nodes.type_there(&format!(
-            "echo max_connections = 77 >>/etc/mysql/{client}.conf.d/zy-local.cnf"
-        ));
-        let told = words(&nodes.type_there(&nodes.setup(2)));
-        assert!(told.contains("does NOT run these commands"), "{told}");
-        let status = format!("{client} --vertical --execute 'SHOW REPLICA STATUS; SELECT @@max_connections'");
-        let status = nodes.sh("n2", &status).expect(0).stdout;
-        for line in [
-            "SSL_CA_File: /etc/mysql/db.pem",
-            "IO_Running: Yes",
-            "max_connections: 77",
-        ] {
-            assert!(status.contains(line), "{line}: {status}");
-        }
+#[ignore = "release check"]
+fn a_mariadb_server_keeps_its_certificate_and_its_command_line_options() {
+    keep_certificate_and_options(Flavour::Trixie);
+}
+
+#[test]
+#[ignore = "release check"]
+fn a_mysql_server_keeps_its_certificate_and_its_command_line_options() {
+    keep_certificate_and_options(Flavour::Sid);
+}
+
+fn keep_certificate_and_options(flavour: Flavour) {
+    let (nodes, client) = (Nodes::start(2, flavour), flavour.family().client());
+    nodes.run_on_n1(PECULIARITIES);
+    let refusal = words(&nodes.run_on_n1(&format!("{}; [ $? = 1 ]", nodes.setup(2))));
+    assert!(refusal.contains("would lose --max-connections"), "{refusal}");
+    nodes.run_on_n1(&format!(
+        "echo max_connections = 77 >>/etc/mysql/{client}.conf.d/zy-local.cnf"
+    ));
+    let told = words(&nodes.run_on_n1(&nodes.setup(2)));
+    assert!(told.contains("does NOT run these commands"), "{told}");
+    let status = format!("{client} --vertical --execute 'SHOW REPLICA STATUS; SELECT @@max_connections'");
+    let status = nodes.sh("n2", &status).expect(0).stdout;
+    for line in [
+        "SSL_CA_File: /etc/mysql/db.pem",
+        "IO_Running: Yes",
+        "max_connections: 77",
+    ] {
+        assert!(status.contains(line), "{line}: {status}");
     }
 }
 
 /// That server makes itself no certificate. The address is an alias, and the server listens at it alone.
 #[test]
-#[ignore = "another image"]
+#[ignore = "release check"]
 fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
-    let nodes = Nodes::start(2, "bookworm");
-    nodes.type_there(
+    let nodes = Nodes::start_bare(2, Flavour::Bookworm);
+    nodes.run_on_n1(
         "ip address add $VIP/24 dev eth0 label eth0:1; mkdir -p /etc/network
         printf 'auto eth0:1\niface eth0:1 inet static\n address %s/24\n' $VIP >/etc/network/interfaces
         sed -i \"s/^bind-address.*/bind-address = $VIP/\" /etc/mysql/mariadb.conf.d/50-server.cnf",
     );
     nodes.start_client();
-    nodes.type_there("systemctl restart mariadb");
-    nodes.type_there("echo $VIP >/tmp/host");
-    let told = words(&nodes.type_there(&nodes.setup(2)));
-    let open = format!("open only to the nodes, {}.0/24,", nodes.net);
+    nodes.run_on_n1("systemctl restart mariadb");
+    nodes.write_to_vip();
+    let told = words(&nodes.run_on_n1(&nodes.setup(2)));
+    let open = format!("open only to the nodes, {}.0/24,", nodes.network());
     assert!(told.contains(&open), "{told}");
     nodes.sh("n1", "grep -v '^#' /etc/network/interfaces").expect(1);
     nodes
@@ -193,5 +202,5 @@ fn debian_12_with_an_alias_becomes_a_cluster_that_encrypts() {
             "mariadb --vertical --execute 'SHOW SLAVE STATUS' | grep 'Verify_Server_Cert: Yes'",
         )
         .expect(0);
-    a_failover_loses_nothing(&nodes, "mariadb");
+    a_failover_loses_nothing(&nodes);
 }

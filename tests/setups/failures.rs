@@ -3,32 +3,35 @@
 use super::*;
 
 /// A configuration of Pacemaker that was changed more often than a new one will be. The packages were removed since.
-const OLD_CLUSTER: &str = r#"
-    DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends pacemaker pacemaker-cli-utils >/dev/null
-    systemctl start pacemaker
-    until crm_attribute --name old --update yes; do sleep 0.5; done
-    cibadmin --modify --xml-text '<cib admin_epoch="7"/>'
-    systemctl stop pacemaker corosync
-    rm /etc/corosync/corosync.conf"#;
+fn leave_old_cluster(nodes: &Nodes, node: &str) {
+    nodes.run_on(node, "systemctl start pacemaker");
+    nodes.until(node, "crm_attribute --name old --update yes");
+    nodes.run_on(
+        node,
+        r#"cibadmin --modify --xml-text '<cib admin_epoch="7"/>'
+        systemctl stop pacemaker corosync
+        rm /etc/corosync/corosync.conf"#,
+    );
+}
 
 /// An account for replicas that wins over one for all hosts, and data from before MariaDB made one for its own backups.
 const OLD_ACCOUNTS: &str =
     "mariadb --execute \"CREATE USER replica@'$NET.%' IDENTIFIED BY 'other'; DROP USER mysql@localhost\"";
 
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn what_is_old_or_mistyped_stops_nobody() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     nodes.start_client();
     nodes.sh("n1", OLD_ACCOUNTS).expect(0);
-    nodes.sh("n2", OLD_CLUSTER).expect(0);
+    leave_old_cluster(&nodes, "n2");
     let servers = || ["n1", "n2"].map(|node| nodes.sh(node, "pgrep -x mariadbd").expect(0).stdout);
     let before = servers();
     let mistyped = nodes.setup(2).replace("backend=", "usrname=x backend=");
-    let told = nodes.type_there(&format!("{mistyped}; [ $? = 2 ]"));
+    let told = nodes.run_on_n1(&format!("{mistyped}; [ $? = 2 ]"));
     assert!(told.contains(r#"parameter "usrname" is not known"#), "{told}");
     assert_eq!(servers(), before, "a server was stopped for nothing");
-    nodes.type_there(&nodes.setup(2));
+    nodes.run_on_n1(&nodes.setup(2));
     let old = nodes.sh("n1", "crm_attribute --name old --query --quiet").stdout;
     assert_eq!(old, "", "the old configuration came back");
     nodes.wait_for_writes();
@@ -54,7 +57,7 @@ pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data
     let states = || ["n1", "n2"].map(|node| nodes.sh(node, &state).stdout);
     let before = states();
     nodes.sh("n1", BROKEN).expect(0);
-    let told = nodes.type_there(&format!("{setup}; [ $? = 2 ]"));
+    let told = nodes.run_on_n1(&format!("{setup}; [ $? = 2 ]"));
     assert!(
         told.contains("did not start under Pacemaker") && told.contains("All nodes were rolled back"),
         "{told}"
@@ -64,37 +67,40 @@ pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data
         nodes.sh(node, "pgrep 'corosync|pacemakerd'").expect(1);
     }
     nodes.wait_for_writes();
-    let replicated = format!("SELECT MAX(id) >= {} FROM shop.orders", nodes.confirmed());
     for node in with_data {
-        nodes.until(node, &format!("{client} --execute '{replicated}' | grep -x 1"));
+        nodes.await_all_writes(node);
     }
     nodes.sh("n1", FIXED).expect(0);
 }
 
 /// Starts a command on a terminal of n1, and waits until it has printed these words. `input` is a redirection.
 pub(super) fn begin_until(nodes: &Nodes, command: &str, input: &str, words: &str) {
-    nodes.type_there(&format!(
+    nodes.run_on_n1(&format!(
         r#": >/tmp/told
-        {{ script --quiet --return --command "exec env --default-signal {command}" /dev/null {input}; echo "\nended with $?"; }} >/tmp/told 2>&1 &
-        until grep --quiet '{words}' /tmp/told; do kill -0 $! || {{ cat /tmp/told; exit 1; }}; sleep 0.05; done"#
+        {{ script --quiet --return --command "exec env --default-signal {command}" /dev/null {input}; echo "\nended with $?"; }} >/tmp/told 2>&1 &"#
     ));
+    let output = eventually(words, PATIENCE, || {
+        let output = must(nodes.lab.shell(named("n1"), "cat /tmp/told"));
+        (output.contains(words) || output.contains("\nended with")).then_some(output)
+    });
+    assert!(output.contains(words), "{words}: {output}");
 }
 
 /// Waits for the end of that command; what it has said.
 pub(super) fn end(nodes: &Nodes) -> String {
     nodes.until("n1", "grep '^ended with' /tmp/told");
-    nodes.type_there("cat /tmp/told")
+    nodes.run_on_n1("cat /tmp/told")
 }
 
 #[test]
-#[ignore = "a minute"]
+#[ignore = "release check"]
 fn a_machine_without_ssh_joins() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     nodes.start_client();
-    nodes.install_package("n2");
+    must(nodes.lab.install_package(named("n2")));
     nodes.sh("n2", "rm /root/.ssh/authorized_keys").expect(0);
     begin_until(&nodes, &nodes.setup(2), "", "Waiting for");
-    let join = nodes.type_there("grep --only-matching 'echo.*baton join n1' /tmp/told");
+    let join = nodes.run_on_n1("grep --only-matching 'echo.*baton join n1' /tmp/told");
     for (node, typed, why) in [
         ("n2", join.replace(" |", "0 |"), "this token is mistyped"),
         (
@@ -111,16 +117,16 @@ fn a_machine_without_ssh_joins() {
     let told = end(&nodes);
     eprintln!("{told}{}", nodes.sh("n2", "cat /tmp/told").stdout);
     assert!(told.ends_with("ended with 0\n"));
-    a_failover_loses_nothing(&nodes, "mariadb");
+    a_failover_loses_nothing(&nodes);
 }
 
-/// Whatever ends the command, the shop is served, and the same command goes on.
+/// Whatever ends the command, the application is served, and the same command goes on.
 #[test]
-#[ignore = "three minutes"]
+#[ignore = "release check"]
 fn it_is_interrupted_at_each_step_and_repeated() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start_bare(2, Flavour::Trixie);
     nodes.start_client();
-    let signal = |name: &str| drop(nodes.type_there(&format!("pkill -{name} --full '^baton setup'")));
+    let signal = |name: &str| drop(nodes.run_on_n1(&format!("pkill -{name} --full '^baton setup'")));
     let ctrl_c = || signal("INT");
     let kill = || signal("KILL");
     let lose_ssh = || nodes.until("n1", "pkill -KILL --exact ssh");
@@ -149,16 +155,16 @@ fn it_is_interrupted_at_each_step_and_repeated() {
         eprintln!("{}", end(&nodes));
         nodes.wait_for_writes();
     }
-    nodes.type_there(&nodes.setup(2));
-    a_failover_loses_nothing(&nodes, "mariadb");
+    nodes.run_on_n1(&nodes.setup(2));
+    a_failover_loses_nothing(&nodes);
 }
 
 /// The machine with the data, on which the command runs, too.
 #[test]
-#[ignore = "three minutes"]
+#[ignore = "release check"]
 fn the_primary_loses_its_power_at_each_step() {
-    let nodes = Nodes::start(2, "trixie");
-    nodes.type_there("mariadb --execute 'CREATE DATABASE log; CREATE TABLE log.boots (id SERIAL)'");
+    let nodes = Nodes::start_bare(2, Flavour::Trixie);
+    nodes.run_on_n1("mariadb --execute 'CREATE DATABASE log; CREATE TABLE log.boots (id SERIAL)'");
     let steps = [
         ("] Install packages", "pgrep -x dpkg"),
         ("] Check the cluster", "true"),
@@ -182,12 +188,12 @@ fn the_primary_loses_its_power_at_each_step() {
             "{ ! cibadmin --query | grep db-clone || baton status | grep 'n1 is primary'; } &&
             mariadb --execute 'SELECT @@read_only' | grep -xE '0|OFF'",
         );
-        nodes.type_there("mariadb --execute 'INSERT INTO log.boots VALUES ()'");
+        nodes.run_on_n1("mariadb --execute 'INSERT INTO log.boots VALUES ()'");
     }
-    nodes.type_there(&nodes.setup(2));
+    nodes.run_on_n1(&nodes.setup(2));
     nodes
         .sh("n2", "mariadb --execute 'SELECT COUNT(*) FROM log.boots' | grep -x 5")
         .expect(0);
     nodes.start_client();
-    a_failover_loses_nothing(&nodes, "mariadb");
+    a_failover_loses_nothing(&nodes);
 }

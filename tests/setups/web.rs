@@ -5,7 +5,6 @@ use super::*;
 
 const PAGE: &str = include_str!("../../docs/web-site.md");
 const PICTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/status-page.png");
-const PATIENCE: Duration = Duration::from_secs(180);
 const HOST: &str = "blog.example.com";
 const CONTENT: &str = "/var/lib/wordpress/wp-content";
 /// The lab's image omits /usr/share/doc.
@@ -43,7 +42,7 @@ impl Site<'_> {
                 "--connect-timeout",
                 "2",
                 "--max-time",
-                "120",
+                &max_time(120),
             ])
             .args(["--resolve", &format!("{HOST}:80:{}", self.address)])
             .args(["--cookie", cookies, "--cookie-jar", cookies])
@@ -104,7 +103,7 @@ impl Site<'_> {
                 "ip address | grep $VIP/ && {is_writable} && systemctl is-active web-sync && systemctl is-active {unit}"
             ),
         );
-        support::eventually("a page", PATIENCE, || {
+        eventually("a page", PATIENCE, || {
             (self.request("/?p=1", &["--location"]).0 == 200).then_some(())
         });
     }
@@ -119,7 +118,7 @@ impl Site<'_> {
         self.nodes.until("n1", "baton status");
         self.await_same_files();
         for node in ["n1", "n2"] {
-            support::eventually("all comments", PATIENCE, || {
+            eventually("all comments", PATIENCE, || {
                 (words(&self.nodes.sql(node, COMMENTS)) == self.comments.join(" ")).then_some(())
             });
         }
@@ -156,7 +155,7 @@ impl Site<'_> {
 
 #[test]
 fn wordpress_keeps_its_comments_and_uploads_through_failovers() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     let mut site = install_wordpress(&nodes);
     site.post("before-setup");
     build_cluster(&mut site);
@@ -166,27 +165,27 @@ fn wordpress_keeps_its_comments_and_uploads_through_failovers() {
 }
 
 #[test]
-#[ignore = "five minutes"]
+#[ignore = "release check"]
 fn wordpress_survives_a_broken_apache_and_runs_behind_haproxy() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     let mut site = install_wordpress(&nodes);
     site.post("before-setup");
     build_cluster(&mut site);
     let [there_and_back] = scripts(&nodes, PAGE, "6. Test it");
-    nodes.type_there(&there_and_back);
+    nodes.run_on_n1(&there_and_back);
     check_broken_services(&mut site);
     check_haproxy(&mut site);
 }
 
 fn install_wordpress(nodes: &Nodes) -> Site<'_> {
     let [install] = scripts(nodes, PAGE, "1. Install WordPress");
-    nodes.type_there(&format!("{install}\n{STAY_OFFLINE}\n{INSTALL_EXAMPLES}"));
+    nodes.run_on_n1(&format!("{install}\n{STAY_OFFLINE}\n{INSTALL_EXAMPLES}"));
     for node in ["n1", "n2"] {
         nodes.sh(node, &format!("echo 127.0.0.1 {HOST} >>/etc/hosts")).expect(0);
     }
     let site = Site {
         nodes,
-        address: format!("{}.11", nodes.net),
+        address: nodes.address("n1"),
         cookies: tempfile::NamedTempFile::new().unwrap(),
         comments: Vec::new(),
         pictures: Vec::new(),
@@ -208,9 +207,9 @@ fn build_cluster(site: &mut Site<'_>) {
         "5. Hand the services over to Pacemaker",
     ] {
         let [script] = scripts(nodes, PAGE, heading);
-        nodes.type_there(&script);
+        nodes.run_on_n1(&script);
     }
-    site.address = format!("{}.100", nodes.net);
+    site.address = nodes.lab.vip();
     site.await_primary("n1", "apache2");
     site.post("first");
     site.check_everything();
@@ -222,7 +221,7 @@ fn check_key(nodes: &Nodes) {
     let ssh = "ssh -F none -i /etc/web-sync/key -o IdentitiesOnly=yes -o UserKnownHostsFile=/etc/web-sync/known_hosts";
     let refusal = nodes.sh("n1", &format!("{ssh} n2 id")).expect(1).stderr;
     assert!(refusal.contains("does not run rsync"), "{refusal}");
-    let listing = nodes.type_there(&format!("rsync --rsh='{ssh}' n2:/"));
+    let listing = nodes.run_on_n1(&format!("rsync --rsh='{ssh}' n2:/"));
     assert!(
         listing.contains(" wp-content\n") && !listing.contains(" etc\n"),
         "{listing}"
@@ -247,8 +246,8 @@ fn check_shutdown(site: &mut Site<'_>) {
     nodes.lab(&["poweron", "n1"]);
     site.check_everything();
     site.assert_on_both(&format!("grep -x new edited && [ ! -e {deleted} ]"));
-    nodes.type_there(&format!("ls /var/lib/wordpress/replaced/{deleted}"));
-    nodes.type_there("baton switchover n1 --yes");
+    nodes.run_on_n1(&format!("ls /var/lib/wordpress/replaced/{deleted}"));
+    nodes.run_on_n1("baton switchover n1 --yes");
     site.await_primary("n1", "apache2");
 }
 
@@ -262,7 +261,7 @@ fn await_lsyncd(nodes: &Nodes, node: &str) {
 fn check_power_cut(site: &mut Site<'_>) {
     let nodes = site.nodes;
     site.check_everything();
-    nodes.type_there("systemctl kill --signal STOP web-sync");
+    nodes.run_on_n1("systemctl kill --signal STOP web-sync");
     site.post("not-copied");
     site.write("n1", "edited", "newest", 30);
     site.write("n1", "conflict", "older", 20);
@@ -275,32 +274,32 @@ fn check_power_cut(site: &mut Site<'_>) {
     nodes.lab(&["poweron", "n1"]);
     site.check_everything();
     site.assert_on_both("grep -x newest edited && grep -x newer conflict");
-    nodes.type_there("grep -x older /var/lib/wordpress/replaced/conflict");
+    nodes.run_on_n1("grep -x older /var/lib/wordpress/replaced/conflict");
 }
 
 /// Starts and ends with n1 as the primary.
 fn check_broken_services(site: &mut Site<'_>) {
     let nodes = site.nodes;
     site.await_primary("n1", "apache2");
-    nodes.type_there("crm_resource --wait && mv /etc/web-sync/settings /root && systemctl stop web-sync");
+    nodes.run_on_n1("crm_resource --wait && mv /etc/web-sync/settings /root && systemctl stop web-sync");
     nodes.until(
         "n1",
         "crm_failcount --query --resource web-sync --node n1 | grep INFINITY",
     );
-    nodes.type_there("crm_resource --wait && ip address | grep $VIP/");
+    nodes.run_on_n1("crm_resource --wait && ip address | grep $VIP/");
     site.post("without-lsyncd");
-    nodes.type_there("mv /root/settings /etc/web-sync");
+    nodes.run_on_n1("mv /root/settings /etc/web-sync");
     site.check_everything();
 
     let mistake = "/etc/apache2/conf-enabled/mistake.conf";
-    nodes.type_there(&format!(
+    nodes.run_on_n1(&format!(
         "echo Mistake >{mistake} && systemctl kill --signal KILL apache2"
     ));
     site.await_primary("n2", "apache2");
     site.post("after-apache-failed");
-    nodes.type_there(&format!("rm {mistake} && crm_resource --cleanup --resource web-server"));
+    nodes.run_on_n1(&format!("rm {mistake} && crm_resource --cleanup --resource web-server"));
     site.check_everything();
-    nodes.type_there("crm_resource --wait && baton switchover n1 --yes");
+    nodes.run_on_n1("crm_resource --wait && baton switchover n1 --yes");
     site.await_primary("n1", "apache2");
 }
 
@@ -310,19 +309,22 @@ fn check_haproxy(site: &mut Site<'_>) {
     let addresses = in_lab(nodes, "192.0.2.");
     let edit = format!("sed -i 's/192.0.2./{addresses}/' /etc/haproxy/haproxy.cfg");
     for script in [database, install, edit, switch] {
-        nodes.type_there(&script);
+        nodes.run_on_n1(&script);
     }
     site.await_primary("n1", "haproxy");
     for node in ["n1", "n2"] {
-        let logged = format!("grep ' {}.1 .*balanced.* 200 ' /var/log/apache2/*access.log", nodes.net);
-        support::eventually(&format!("a page from {node}"), PATIENCE, || {
+        let logged = format!(
+            "grep ' {}.1 .*balanced.* 200 ' /var/log/apache2/*access.log",
+            nodes.network()
+        );
+        eventually(&format!("a page from {node}"), PATIENCE, || {
             site.expect(200, "/?balanced", &[]);
             (nodes.sh(node, &logged).code == 0).then_some(())
         });
     }
 
     // Uploads go to the primary, and are served although n2 lacks them.
-    nodes.type_there("systemctl kill --signal STOP web-sync");
+    nodes.run_on_n1("systemctl kill --signal STOP web-sync");
     site.post("balanced-1");
     site.post("balanced-2");
     for _ in 0..4 {

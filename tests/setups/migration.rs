@@ -28,14 +28,14 @@ pub(super) fn scripts<const N: usize>(nodes: &Nodes, page: &str, heading: &str) 
 
 /// Replaces the manual's host names and addresses.
 pub(super) fn in_lab(nodes: &Nodes, text: &str) -> String {
-    let text = text.replace("192.0.2.100", &format!("{}.100", nodes.net));
-    let text = text.replace("192.0.2.", &format!("{}.1", nodes.net));
+    let text = text.replace("192.0.2.100", &nodes.lab.vip());
+    let text = text.replace("192.0.2.", &format!("{}.1", nodes.network()));
     text.replace("web1", "n1").replace("web2", "n2").replace("web3", "n3")
 }
 
 /// The result of the tutorial's step 4.
 pub(super) fn write_fence_file(nodes: &Nodes, device: &str) {
-    nodes.type_there(&format!(
+    nodes.run_on_n1(&format!(
         "install -d -m 700 /etc/baton && echo '{device}' | install -m 600 /dev/stdin /etc/baton/fence-devices"
     ));
 }
@@ -51,20 +51,20 @@ pub(super) fn prepare<const N: usize>(nodes: &Nodes, names: &[&str], heading: &s
 }
 
 /// Follows the page's last section, and then crashes the primary.
-fn check_cluster(nodes: &Nodes, client: &str) {
-    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
+fn check_cluster(nodes: &Nodes) {
+    nodes.write_to_vip();
     let [afterwards] = scripts(nodes, PAGE, "Afterwards");
-    nodes.type_there(&afterwards);
+    nodes.run_on_n1(&afterwards);
     nodes.until("n1", "baton status");
-    a_failover_loses_nothing(nodes, client);
+    a_failover_loses_nothing(nodes);
 }
 
 /// Interleaved keys, filters and skipped errors, as master-master guides have them.
 const MASTER_MASTER: &str = r#"
     set -e
     number=$(hostname | tr -d n)
-    printf '%s\n' [mariadbd] server-id=$number log_bin=binlog skip_name_resolve=1 'bind-address=*' 'binlog_do_db = shop' \
-        replicate-do-db=shop slave-skip-errors=1062 auto_increment_increment=2 auto_increment_offset=$number \
+    printf '%s\n' [mariadbd] server-id=$number log_bin=binlog skip_name_resolve=1 'bind-address=*' 'binlog_do_db = app' \
+        replicate-do-db=app slave-skip-errors=1062 auto_increment_increment=2 auto_increment_offset=$number \
         >/etc/mysql/mariadb.conf.d/70-own.cnf
     systemctl restart mariadb
     mariadb --execute "CREATE USER copy@'%' IDENTIFIED BY 'copy'; GRANT REPLICATION SLAVE ON *.* TO copy@'%'""#;
@@ -77,7 +77,10 @@ const FOLLOW_PEER: &str = r#"
 
 fn replicate_both_ways(nodes: &Nodes) {
     for node in ["n1", "n2"] {
-        nodes.sql(node, &format!("{SHOP}; CREATE TABLE shop.notes (id SERIAL, note TEXT)"));
+        nodes.sql(
+            node,
+            &format!("{}; CREATE TABLE app.notes (id SERIAL, note TEXT)", schema()),
+        );
     }
     for node in ["n1", "n2"] {
         nodes.sh(node, FOLLOW_PEER).expect(0);
@@ -87,17 +90,17 @@ fn replicate_both_ways(nodes: &Nodes) {
 /// What an administrator sees who has skipped the page's first section.
 fn check_filters_are_reported(nodes: &Nodes) {
     let dry_run = format!("{} --data-from n1 --dry-run", nodes.setup(2));
-    let refusal = words(&nodes.type_there(&format!("{dry_run}; [ $? = 1 ]")));
+    let refusal = words(&nodes.run_on_n1(&format!("{dry_run}; [ $? = 1 ]")));
     assert_eq!(
-        refusal.matches("filters: replicate_do_db = shop").count(),
+        refusal.matches("filters: replicate_do_db = app").count(),
         2,
         "{refusal}"
     );
     for node in ["n1", "n2"] {
         nodes.sh(node, "sed -i /^replicate/d /etc/mysql/*/*-own.cnf").expect(0);
     }
-    let plan = words(&nodes.type_there(&dry_run));
-    for warning in ["binlog_do_db = shop, slave_skip_errors = 1062", "stop all writes to n2"] {
+    let plan = words(&nodes.run_on_n1(&dry_run));
+    for warning in ["binlog_do_db = app, slave_skip_errors = 1062", "stop all writes to n2"] {
         assert!(plan.contains(warning), "{plan}");
     }
 }
@@ -105,40 +108,40 @@ fn check_filters_are_reported(nodes: &Nodes) {
 /// Both servers take writes until the migration begins.
 fn migrate_master_master(nodes: &Nodes) {
     let [catch_up, setup] = prepare(nodes, &["n1", "n2"], "Master-master replication");
-    let notes = "SELECT GROUP_CONCAT(note ORDER BY note) FROM shop.notes";
+    let notes = "SELECT GROUP_CONCAT(note ORDER BY note) FROM app.notes";
     for node in ["n1", "n2"] {
-        nodes.sql(node, "USE shop; INSERT INTO notes (note) VALUES (@@hostname)");
+        nodes.sql(node, "USE app; INSERT INTO notes (note) VALUES (@@hostname)");
     }
-    let waited = nodes.type_there(&catch_up);
+    let waited = nodes.run_on_n1(&catch_up);
     assert!(waited.trim().parse::<u32>().is_ok(), "{waited}");
     assert_eq!(nodes.sql("n1", notes), "n1,n2\n");
-    nodes.type_there(&setup);
+    nodes.run_on_n1(&setup);
     nodes.sql("n1", "CREATE DATABASE unfiltered");
     nodes.until("n2", "mariadb unfiltered --execute 'DO 1'");
-    check_cluster(nodes, "mariadb");
+    check_cluster(nodes);
     assert_eq!(nodes.sql("n2", notes), "n1,n2\n");
 }
 
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_master_master_pair_becomes_a_cluster() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
         nodes.sh(node, MASTER_MASTER).expect(0);
     }
     replicate_both_ways(&nodes);
-    nodes.resume_client("127.0.0.1");
+    nodes.write_to(LOCALHOST);
     check_filters_are_reported(&nodes);
     migrate_master_master(&nodes);
 }
 
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_master_master_pair_stays_writable_on_both_nodes() {
-    let (nodes, names) = (Nodes::start(2, "trixie"), ["n1", "n2"]);
+    let (nodes, names) = (Nodes::start(2, Flavour::Trixie), ["n1", "n2"]);
     let insert_on_both = || {
         for node in names {
-            nodes.sql(node, "USE shop; INSERT INTO notes (note) VALUES (@@hostname)");
+            nodes.sql(node, "USE app; INSERT INTO notes (note) VALUES (@@hostname)");
         }
     };
     for node in names {
@@ -147,10 +150,10 @@ fn a_master_master_pair_stays_writable_on_both_nodes() {
     replicate_both_ways(&nodes);
     let [catch_up, setup] = prepare(&nodes, &names, "Master-master replication");
     insert_on_both();
-    nodes.type_there(&catch_up);
-    nodes.type_there(&format!("{setup} --dual-primary"));
+    nodes.run_on_n1(&catch_up);
+    nodes.run_on_n1(&format!("{setup} --dual-primary"));
     insert_on_both();
-    let notes = "SELECT GROUP_CONCAT(note ORDER BY note) FROM shop.notes";
+    let notes = "SELECT GROUP_CONCAT(note ORDER BY note) FROM app.notes";
     for node in names {
         nodes.until(node, &format!("mariadb --execute '{notes}' | grep -x n1,n1,n2,n2"));
     }
@@ -168,33 +171,33 @@ location rather-n1 vip 200: n1
 END";
 
 #[test]
-#[ignore = "three minutes"]
+#[ignore = "release check"]
 fn a_plain_clone_of_the_mysql_agent_of_heartbeat_is_replaced() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
-        finish(&mut nodes.shell(node, OTHER_CLUSTER));
+        nodes.run_on(node, OTHER_CLUSTER);
         let interleave = "printf 'auto_increment_increment=2\\nauto_increment_offset=%s\\n' $(hostname | tr -d n)";
-        finish(&mut nodes.shell(node, &format!("{interleave} >>/etc/mysql/mariadb.conf.d/70-own.cnf")));
+        nodes.run_on(node, &format!("{interleave} >>/etc/mysql/mariadb.conf.d/70-own.cnf"));
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
-    nodes.type_there(PLAIN_CLONE);
+    nodes.run_on_n1(PLAIN_CLONE);
     nodes.until(
         "n1",
         "crm_mon --one-shot | grep 'Started: . n1 n2' && ip address | grep $VIP",
     );
     replicate_both_ways(&nodes);
-    nodes.resume_client("$VIP");
+    nodes.write_to_vip();
     let [adopt] = prepare(&nodes, &["n1", "n2"], "Pacemaker with a promotable clone");
-    let refusal = words(&nodes.type_there(&format!("! ({adopt}) 2>&1")));
+    let refusal = words(&nodes.run_on_n1(&format!("! ({adopt}) 2>&1")));
     assert!(refusal.contains("needs exactly one promotable clone"), "{refusal}");
 
     let [shut_down, start_services] = scripts(&nodes, PAGE, "Pacemaker with a plain clone");
     for node in ["n2", "n1"] {
-        finish(&mut nodes.shell(node, &shut_down));
+        nodes.run_on(node, &shut_down);
     }
-    nodes.type_there(&start_services);
+    nodes.run_on_n1(&start_services);
     nodes.wait_for_writes();
-    nodes.type_there("grep 'clone sql-all sql' /root/before-baton.crm");
+    nodes.run_on_n1("grep 'clone sql-all sql' /root/before-baton.crm");
     migrate_master_master(&nodes);
 }
 
@@ -209,9 +212,9 @@ const MANAGED_SERVER: &str = r#"
 
 /// n2 was the primary until a failover promoted n1, and a script moved the address.
 #[test]
-#[ignore = "four minutes"]
+#[ignore = "release check"]
 fn a_mysql_primary_with_replicas_becomes_a_cluster() {
-    let (nodes, names) = (Nodes::start(3, "sid"), ["n1", "n2", "n3"]);
+    let (nodes, names) = (Nodes::start(3, Flavour::Sid), ["n1", "n2", "n3"]);
     let follow = |node: &str, source: &str| {
         let login = "SOURCE_USER='copy', SOURCE_PASSWORD='copy', SOURCE_SSL=1, SOURCE_AUTO_POSITION=1";
         let change = format!("CHANGE REPLICATION SOURCE TO SOURCE_HOST='{source}', {login}");
@@ -221,19 +224,19 @@ fn a_mysql_primary_with_replicas_becomes_a_cluster() {
         nodes.sh(node, MANAGED_SERVER).expect(0);
     }
     let account = "CREATE USER copy@'%' IDENTIFIED BY 'copy'; GRANT REPLICATION SLAVE ON *.* TO copy@'%'";
-    nodes.sql("n2", &format!("{account}; {SHOP}; CREATE DATABASE last"));
+    nodes.sql("n2", &format!("{account}; {}; CREATE DATABASE last", schema()));
     for node in ["n1", "n3"] {
         follow(node, "n2");
         nodes.until(node, "mysql last --execute 'DO 1'");
     }
     nodes.sql("n1", "STOP REPLICA; RESET REPLICA ALL; SET GLOBAL read_only = OFF");
-    nodes.type_there("ip address add $VIP/24 dev eth0 label eth0:1");
+    nodes.run_on_n1("ip address add $VIP/24 dev eth0 label eth0:1");
     for node in ["n2", "n3"] {
         follow(node, "n1");
     }
-    nodes.resume_client("$VIP");
+    nodes.write_to_vip();
     for node in ["n2", "n3"] {
-        nodes.until(node, "mysql --execute 'SELECT id FROM shop.orders' | grep -x 1");
+        nodes.await_all_writes(node);
     }
 
     nodes
@@ -242,13 +245,13 @@ fn a_mysql_primary_with_replicas_becomes_a_cluster() {
             "echo replicate-ignore-db=last >>/etc/mysql/mysql.conf.d/zx-own.cnf",
         )
         .expect(0);
-    let refusal = words(&nodes.type_there(&format!("{}; [ $? = 1 ]", nodes.setup(3))));
+    let refusal = words(&nodes.run_on_n1(&format!("{}; [ $? = 1 ]", nodes.setup(3))));
     assert!(refusal.contains("filters: replicate_ignore_db = last"), "{refusal}");
 
     let [setup] = prepare(&nodes, &names, "orchestrator or MHA");
-    nodes.type_there(&setup);
+    nodes.run_on_n1(&setup);
     for node in names {
         assert_eq!(nodes.sql(node, "SELECT @@relay_log_purge"), "1\n", "{node}");
     }
-    check_cluster(&nodes, "mysql");
+    check_cluster(&nodes);
 }

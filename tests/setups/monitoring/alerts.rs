@@ -18,11 +18,11 @@ impl<'a> Inbox<'a> {
         let install = format!("useradd --create-home dba && {INSTALL} exim4-daemon-light curl");
         std::thread::scope(|scope| {
             for node in names {
-                scope.spawn(|| finish(&mut nodes.shell(node, &install)));
+                scope.spawn(|| nodes.run_on(node, &install));
             }
         });
-        let webhook = Webhook::start(&format!("{}.1", nodes.net));
-        nodes.type_there(&format!("umask 077; printf '{}\\r\\n' >{WEBHOOK_FILE}", webhook.url));
+        let webhook = Webhook::start(&format!("{}.1", nodes.network()));
+        nodes.run_on_n1(&format!("umask 077; printf '{}\\r\\n' >{WEBHOOK_FILE}", webhook.url));
         Inbox { nodes, names, webhook }
     }
 
@@ -42,7 +42,7 @@ impl<'a> Inbox<'a> {
     }
 
     pub(super) fn await_count(&self, title: &str, count: usize) {
-        support::eventually(title, PATIENCE, || (self.count(title) == count).then_some(()));
+        eventually(title, PATIENCE, || (self.count(title) == count).then_some(()));
     }
 
     pub(super) fn count(&self, title: &str) -> usize {
@@ -57,7 +57,7 @@ impl<'a> Inbox<'a> {
                 .into_iter()
                 .rfind(|alert| alert["title"] == title)
         };
-        support::eventually(title, PATIENCE, find)
+        eventually(title, PATIENCE, find)
     }
 
     /// Runs `cause` and `cure` on a node, and expects a new alert after each; the text of the first.
@@ -96,7 +96,7 @@ impl<'a> Inbox<'a> {
     /// n1's server was killed while the webhook hung.
     pub(super) fn check_failover(&self) {
         let title = "Failover from n1 to n2: nothing was lost";
-        let mail = support::eventually("the mail", PATIENCE, || {
+        let mail = eventually("the mail", PATIENCE, || {
             Some(self.mail()).filter(|mail| mail.contains(title))
         });
         for part in [
@@ -109,7 +109,7 @@ impl<'a> Inbox<'a> {
         self.nodes.until("n2", "baton alerts | grep 'has not received'");
         let refused = self.webhook.refused();
         self.webhook.behave(Behaviour::Fail);
-        support::eventually("a retry", PATIENCE, || (self.webhook.refused() > refused).then_some(()));
+        eventually("a retry", PATIENCE, || (self.webhook.refused() > refused).then_some(()));
         self.webhook.behave(Behaviour::Accept);
         let alert = self.await_title(title);
         assert_eq!(alert["promotion"]["phases"][0][1], "the server had failed", "{alert}");
@@ -132,7 +132,7 @@ impl<'a> Inbox<'a> {
         );
         eprintln!("{posted:#?}");
         posted.sort();
-        support::eventually("the same alerts by mail", PATIENCE, || {
+        eventually("the same alerts by mail", PATIENCE, || {
             let mail = self.mail();
             let subjects = mail
                 .lines()
@@ -160,7 +160,7 @@ pub(super) fn check_other_problems(nodes: &Nodes, inbox: &Inbox<'_>) {
         )
     };
     let lag = format!(
-        "crm_resource --resource db --set-parameter max_lag --parameter-value 3s; {}; ssh n2 \"mysql -e 'INSERT INTO shop.log VALUES (0)'\"",
+        "crm_resource --resource db --set-parameter max_lag --parameter-value 3s; {}; ssh n2 \"mysql -e 'INSERT INTO app.log VALUES (0)'\"",
         delay(600)
     );
     inbox.check_problem("n1", &lag, &delay(0), "Replica lagging: n1");
@@ -182,13 +182,13 @@ pub(super) fn check_other_problems(nodes: &Nodes, inbox: &Inbox<'_>) {
     // The data moves to a small file system for a while.
     nodes.sh("n1", "baton standby n1 --yes").expect(0);
     let small_disk = "cp -a /var/lib/mysql /srv/data && mount -t tmpfs -o size=1g tmpfs /var/lib/mysql && cp -a /srv/data/. /var/lib/mysql";
-    nodes.type_there(&format!("{small_disk} && baton unstandby n1"));
+    nodes.run_on_n1(&format!("{small_disk} && baton unstandby n1"));
     inbox.await_quiet();
     let fill =
         "fallocate --length $(($(df --output=avail /var/lib/mysql | tail -n 1) - 60000))K /var/lib/mysql/.filler";
     let text = inbox.check_problem("n1", fill, "rm /var/lib/mysql/.filler", "Disk nearly full: n1");
     assert!(text.contains("/var/lib/mysql is 95% full"), "{text}");
-    nodes.type_there(
+    nodes.run_on_n1(
         "baton standby n1 --yes && rm -r /srv/data && cp -a /var/lib/mysql /srv/data && umount /var/lib/mysql &&
         find /var/lib/mysql -mindepth 1 -delete && cp -a /srv/data/. /var/lib/mysql && baton unstandby n1",
     );
@@ -206,16 +206,16 @@ pub(super) fn check_other_problems(nodes: &Nodes, inbox: &Inbox<'_>) {
 /// The primary loses its power while it is the sender, and has an alert to deliver.
 pub(super) fn check_loss_of_the_sender(nodes: &Nodes, inbox: &Inbox<'_>) {
     inbox.await_quiet();
-    let sender = nodes.type_there("baton alerts | sed -nE 's/They are sent by (n.).*/\\1/p'");
+    let sender = nodes.run_on_n1("baton alerts | sed -nE 's/They are sent by (n.).*/\\1/p'");
     let sender = sender.trim();
     let other = if sender == "n1" { "n2" } else { "n1" };
-    nodes.type_there(&format!("baton switchover {other} --yes; true"));
+    nodes.run_on_n1(&format!("baton switchover {other} --yes; true"));
     nodes.until(
         other,
         &format!("baton status && baton history 1 | grep -A 1 '{other}  ' | grep ' ms  '"),
     );
     inbox.webhook.behave(Behaviour::Fail);
-    nodes.type_there(&format!("baton switchover {sender} --yes"));
+    nodes.run_on_n1(&format!("baton switchover {sender} --yes"));
     let switchover = format!("Switchover from {other} to {sender}: nothing was lost");
     nodes.until(other, &format!("grep '{switchover}' /var/lib/baton/alerts/db.json"));
     let before = inbox.titles().len();
@@ -224,7 +224,7 @@ pub(super) fn check_loss_of_the_sender(nodes: &Nodes, inbox: &Inbox<'_>) {
     let since = || inbox.titles().split_off(before);
     let failover = format!("Failover from {sender} to ");
     let has_failover = || since().iter().any(|title| title.starts_with(&failover)).then_some(());
-    support::eventually(&failover, PATIENCE, has_failover);
+    eventually(&failover, PATIENCE, has_failover);
     nodes.lab(&["poweron", sender]);
     inbox.await_quiet();
     let titles = since();
@@ -245,7 +245,7 @@ pub(super) fn check_pacemaker_agent(nodes: &Nodes, inbox: &Inbox<'_>) {
             .expect(0);
     }
     let options = inbox.setup_options().replace("--alert-", "--");
-    nodes.type_there(&format!(
+    nodes.run_on_n1(&format!(
         "baton alerts set {options} --program '{agent} /var/log/alerts.log' --yes"
     ));
     let line = nodes

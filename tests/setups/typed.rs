@@ -24,14 +24,14 @@ const OBSTACLES: [[&str; 4]; 7] = [
     ],
     [
         "n1",
-        "truncate --size 10T /var/lib/mysql/shop/huge",
+        "truncate --size 10T /var/lib/mysql/app/huge",
         "but the copy needs",
-        "rm /var/lib/mysql/shop/huge",
+        "rm /var/lib/mysql/app/huge",
     ],
     [
         "n2",
         "mariadb --execute 'CREATE DATABASE blog'",
-        "n1 has shop; n2 has blog",
+        "n1 has app; n2 has blog",
         "mariadb --execute 'DROP DATABASE blog'",
     ],
     [
@@ -56,22 +56,22 @@ fn state(nodes: &Nodes) -> [String; 2] {
 }
 
 #[test]
-#[ignore = "a minute"]
+#[ignore = "release check"]
 fn each_obstacle_is_told_and_nothing_is_changed() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start_bare(2, Flavour::Trixie);
     nodes.start_client();
     nodes.sh("n2", "apt-get install --yes nftables").expect(0);
     let setup = format!("{} --second-link {}", nodes.setup(2), nodes.second_link());
     for [node, put, said, take] in OBSTACLES {
         nodes.sh(node, put).expect(0);
         let before = state(&nodes);
-        let told = nodes.type_there(&format!("{setup}; [ $? = 1 ]"));
+        let told = nodes.run_on_n1(&format!("{setup}; [ $? = 1 ]"));
         assert!(words(&told).contains(said), "{told}");
         assert_eq!(state(&nodes), before, "{put}");
         nodes.sh(node, take).expect(0);
     }
     let before = state(&nodes);
-    let told = nodes.type_there(&format!("{setup} --dry-run"));
+    let told = nodes.run_on_n1(&format!("{setup} --dry-run"));
     for line in [
         "apt-get install",
         "server_id = 2",
@@ -85,32 +85,32 @@ fn each_obstacle_is_told_and_nothing_is_changed() {
 
 /// Each question is answered wrongly first. The third machine is an application's.
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn what_is_left_open_is_asked_and_the_port_stays_closed_to_others() {
-    let nodes = Nodes::start(3, "trixie");
+    let nodes = Nodes::start(3, Flavour::Trixie);
     nodes.start_client();
     nodes.sh("n2", "mariadb --execute 'CREATE DATABASE blog'").expect(0);
     let short = "baton setup n1 n2 --address $VIP/24";
     let device = |node| nodes.fence_device(&[node]);
     // The no to the drill is repeated: ssh swallows what is typed during the copy.
     let answers = ["n7", "n1", "ipmi", &device("n1"), &device("n2"), "y"].join("\n");
-    let told = nodes.type_there(&format!(
+    let told = nodes.run_on_n1(&format!(
         "(echo '{answers}'; while sleep 1; do echo n; done) | script --quiet --return --command '{short}' /dev/null"
     ));
     assert!(
         told.contains("Enter one of n1, n2") && told.contains("it must start with a fence agent"),
         "{told}"
     );
-    nodes.type_there("crm_resource --list | grep fence-n2 && ssh n2 'ls -d /var/lib/mysql/.baton/before-setup-*/blog'");
+    nodes.run_on_n1("crm_resource --list | grep fence-n2 && ssh n2 'ls -d /var/lib/mysql/.baton/before-setup-*/blog'");
 
     let ask = |host| format!("mariadb --user=app --password=app --host={host} --execute");
     let reaches = |node, host| nodes.sh(node, &format!("{} 'DO 1'", ask(host))).code == 0;
     assert!(reaches("n2", "$VIP") && !reaches("n3", "$VIP") && !reaches("n3", "n2"));
-    nodes.type_there(&format!("{short} --yes --client $NET.13 && {short} --yes"));
+    nodes.run_on_n1(&format!("{short} --yes --client $NET.13 && {short} --yes"));
     assert!(reaches("n3", "$VIP") && reaches("n3", "n2"));
     nodes.sh("n3", &format!("{} 'DO SLEEP(99)' >/dev/null 2>&1 &", ask("$VIP")));
     nodes.until("n1", "mariadb-admin processlist | grep SLEEP");
-    let told = nodes.type_there(&format!("{short} --yes --client 192.0.2.0/24; [ $? = 1 ]"));
-    assert!(told.contains(&format!("--client {}.13", nodes.net)), "{told}");
-    a_failover_loses_nothing(&nodes, "mariadb");
+    let told = nodes.run_on_n1(&format!("{short} --yes --client 192.0.2.0/24; [ $? = 1 ]"));
+    assert!(told.contains(&format!("--client {}.13", nodes.network())), "{told}");
+    a_failover_loses_nothing(&nodes);
 }

@@ -16,8 +16,8 @@ fn example(nodes: &Nodes) -> [String; 5] {
     let mut blocks = Vec::new();
     for block in section.split("```").skip(1).step_by(2) {
         let (_, code) = block.split_once('\n').unwrap();
-        let code = code.replace("192.0.2.53", &format!("{}.11", nodes.net));
-        let code = code.replace("192.0.2.", &format!("{}.", nodes.net));
+        let code = code.replace("192.0.2.53", &format!("{}.11", nodes.network()));
+        let code = code.replace("192.0.2.", &format!("{}.", nodes.network()));
         blocks.push(code.replace("ns1:", "n1:").replace("db1", "n1").replace("db2", "n2"));
     }
     blocks.try_into().unwrap()
@@ -26,8 +26,8 @@ fn example(nodes: &Nodes) -> [String; 5] {
 /// For a cluster of n1 and n2 whose primary is n1. Afterwards the name resolves to n1.
 pub(super) fn install_dns_hook(nodes: &Nodes) {
     let [key, zone, hook, parameter, first_run] = example(nodes);
-    let run = |script: &str| nodes.type_there(&format!("set -e\n{script}"));
-    finish(&mut nodes.shell("n2", &format!("{INSTALL} bind9-dnsutils")));
+    let run = |script: &str| nodes.run_on_n1(&format!("set -e\n{script}"));
+    nodes.run_on("n2", &format!("{INSTALL} bind9-dnsutils"));
     // The package must not start the server with its default options, which query the root servers.
     run(&format!(
         "systemctl mask named; {INSTALL} bind9 bind9-dnsutils; systemctl unmask named{ZONE}"
@@ -54,10 +54,10 @@ pub(super) fn assert_name_resolves_to(nodes: &Nodes, node: &str) {
 }
 
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_dns_name_follows_the_primary() {
-    let nodes = Nodes::start(2, "trixie");
-    nodes.type_there(&nodes.setup(2));
+    let nodes = Nodes::start(2, Flavour::Trixie);
+    nodes.run_on_n1(&nodes.setup(2));
     let servers = || ["n1", "n2"].map(|node| nodes.sh(node, "pgrep -x mariadbd").expect(0).stdout);
     let before = servers();
     install_dns_hook(&nodes);
@@ -68,11 +68,11 @@ fn a_dns_name_follows_the_primary() {
     nodes.until("n1", "baton status");
 
     // Without the name server, the switchover succeeds, and the command that status prints makes up for the hook.
-    nodes.type_there("systemctl stop named && baton switchover n1 --yes && systemctl start named");
+    nodes.run_on_n1("systemctl stop named && baton switchover n1 --yes && systemctl start named");
     nodes.until("n2", "baton status | grep 'post-promote hook'");
     eprintln!("{}", nodes.sh("n2", "baton status").stdout);
     assert_name_resolves_to(&nodes, "n2");
-    nodes.type_there("sh -c \"$(baton status | grep BATON_EVENT=)\"");
+    nodes.run_on_n1("sh -c \"$(baton status | grep BATON_EVENT=)\"");
     assert_name_resolves_to(&nodes, "n1");
 
     nodes.sh("n2", "chmod a-x /etc/baton/hooks/dns-update").expect(0);

@@ -11,13 +11,13 @@ const SUDO_ONLY: &str = "useradd --create-home admin && cp -r /root/.ssh ~admin 
 /// A command that waits for its confirmation excludes a second one on any node.
 pub(super) fn check_lock(nodes: &Nodes, setup: &str) {
     let first = setup.replace(" --yes", "");
-    nodes.type_there("mkfifo /tmp/answer");
+    nodes.run_on_n1("mkfifo /tmp/answer");
     begin_until(nodes, &first, "<>/tmp/answer", "Continue");
     for node in ["n1", "n2"] {
         let second = nodes.sh(node, setup).expect(1).stdout;
         assert!(second.contains("n1: another `baton setup`"), "{second}");
     }
-    nodes.type_there("echo n >/tmp/answer");
+    nodes.run_on_n1("echo n >/tmp/answer");
     assert!(end(nodes).ends_with("ended with 1\n"));
 }
 
@@ -28,10 +28,10 @@ pub(super) fn check_rerun_with_sudo(nodes: &Nodes, setup: &str) {
     }
     let refusal = words(&nodes.sh("n1", setup).expect(1).stdout);
     assert!(refusal.contains("SSH to n2 failed as root"), "{refusal}");
-    let server = nodes.type_there("pgrep -x 'mariadbd|mysqld'");
-    let again = nodes.type_there(&format!("runuser -u admin -- sudo {setup}"));
+    let server = nodes.run_on_n1("pgrep -x 'mariadbd|mysqld'");
+    let again = nodes.run_on_n1(&format!("runuser -u admin -- sudo {setup}"));
     assert!(again.contains("n1 is already the primary"), "{again}");
-    assert_eq!(nodes.type_there("pgrep -x 'mariadbd|mysqld'"), server);
+    assert_eq!(nodes.run_on_n1("pgrep -x 'mariadbd|mysqld'"), server);
     let doctor = nodes.sh("n1", "runuser -u admin -- sudo baton doctor --json").stdout;
     assert!(doctor.contains(r#""unseen": []"#), "{doctor}");
 }
@@ -39,18 +39,18 @@ pub(super) fn check_rerun_with_sudo(nodes: &Nodes, setup: &str) {
 /// Root cannot log in by SSH.
 pub(super) fn check_removal_through_join(nodes: &Nodes, client: &str) {
     nodes.until("n1", "baton status");
-    nodes.type_there("baton status | grep '^n1 is primary' || baton switchover n1 --yes");
+    nodes.run_on_n1("baton status | grep '^n1 is primary' || baton switchover n1 --yes");
     begin_until(nodes, "baton remove --all --yes", "", "Waiting for");
-    let join = nodes.type_there("grep --only-matching 'echo.*baton join n1' /tmp/told");
+    let join = nodes.run_on_n1("grep --only-matching 'echo.*baton join n1' /tmp/told");
     nodes.sh("n2", &format!("({join}) >/tmp/told 2>&1 &")).expect(0);
     let told = end(nodes);
     assert!(told.ends_with("ended with 0\n"), "{told}");
-    nodes.type_there(&format!(
-        "{client} --user=app --password=app --host=$VIP -e 'INSERT INTO shop.log VALUES (-1)'"
+    nodes.run_on_n1(&format!(
+        "{client} --user=app --password=app --host=$VIP -e 'INSERT INTO app.log VALUES (-1)'"
     ));
     nodes.until(
         "n2",
-        &format!("{client} -e 'SELECT id FROM shop.log WHERE @@read_only' | grep -x -- -1"),
+        &format!("{client} -e 'SELECT id FROM app.log WHERE @@read_only' | grep -x -- -1"),
     );
     for node in ["n1", "n2"] {
         nodes
@@ -66,9 +66,9 @@ pub(super) fn check_removal_through_join(nodes: &Nodes, client: &str) {
 fn check_failed_addition(nodes: &Nodes, add: &str) {
     let blocker = "/etc/mysql/mariadb.conf.d/zz-baton.cnf";
     nodes.sh("n3", &format!("mkdir {blocker}")).expect(0);
-    let told = nodes.type_there(&format!("{add}; [ $? = 2 ]"));
+    let told = nodes.run_on_n1(&format!("{add}; [ $? = 2 ]"));
     assert!(told.contains("All nodes were rolled back"), "{told}");
-    let left = nodes.type_there("cibadmin --query --scope configuration; corosync-quorumtool -s");
+    let left = nodes.run_on_n1("cibadmin --query --scope configuration; corosync-quorumtool -s");
     assert!(!left.contains("n3") && left.contains("2Node"), "{left}");
     nodes
         .sh(
@@ -80,9 +80,9 @@ fn check_failed_addition(nodes: &Nodes, add: &str) {
 
 /// The names stay, the numbers too, and the database goes on all the time.
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_server_is_added_and_another_one_leaves() {
-    let nodes = Nodes::start(3, "trixie");
+    let nodes = Nodes::start_bare(3, Flavour::Trixie);
     nodes.start_client();
     nodes
         .sh(
@@ -90,25 +90,28 @@ fn a_server_is_added_and_another_one_leaves() {
             "mkdir -p /etc/corosync; head -c 256 /dev/urandom | tee /tmp/key >/etc/corosync/authkey",
         )
         .expect(0);
-    nodes.type_there(&nodes.setup(2));
-    nodes.sh("n1", "true >/tmp/times").expect(0);
+    nodes.run_on_n1(&nodes.setup(2));
+    nodes.wait_for_writes();
+    let began = Instant::now();
     let own = "/etc/mysql/mariadb.conf.d/zz-baton.cnf";
     nodes.sh("n1", &format!("echo '# mine' >>{own}")).expect(0);
     nodes.sh("n1", EDIT_COROSYNC).expect(0);
     let device = nodes.fence_device(&["n3"]);
     let add = format!("baton add n3 --fence '{device}' --yes");
     // Somebody presses Ctrl-C while packages are installed there: the others do not count on that node yet.
-    nodes.sh("n1", &format!("timeout --signal=INT 4 {add}"));
+    begin_until(&nodes, &add, "", "] Install packages");
+    nodes.run_on_n1("pkill -INT --full '^baton add'");
+    end(&nodes);
     let votes = nodes
         .sh("n1", "corosync-quorumtool -s | grep -E 'Expected|Flags'")
         .stdout;
     assert!(votes.contains(" 2\n") && votes.contains("2Node"), "{votes}");
     check_failed_addition(&nodes, &add);
-    nodes.type_there(&add);
-    nodes.type_there("ssh n3 cat /etc/corosync/authkey | cmp /tmp/key");
+    nodes.run_on_n1(&add);
+    nodes.run_on_n1("ssh n3 cat /etc/corosync/authkey | cmp /tmp/key");
     nodes.sh("n1", "nft list table inet baton | grep $NET.12").expect(0);
     nodes.sh("n1", &format!("grep '# mine' {own}")).expect(0);
-    let told = nodes.type_there("baton remove n2 --yes");
+    let told = nodes.run_on_n1("baton remove n2 --yes");
     assert!(told.contains("n2 was removed"), "{told}");
     nodes.sh("n2", "test -e /etc/baton/replication.password").expect(1);
     for node in ["n1", "n3"] {
@@ -118,12 +121,15 @@ fn a_server_is_added_and_another_one_leaves() {
         nodes.sh(node, "nft list table inet baton | grep $NET.12").expect(1);
     }
     nodes.wait_for_writes();
-    let gap = nodes.longest_gap();
-    assert!(gap < Duration::from_secs(3), "writes were interrupted for {gap:?}");
+    check_bound(
+        "the longest pause of writes",
+        nodes.longest_gap(began),
+        Duration::from_secs(3),
+    );
     let members = nodes.sh("n1", "corosync-quorumtool -l").stdout;
     assert!(members.contains("n3") && !members.contains("n2"), "{members}");
     nodes.sh("n1", "baton status").expect(0);
-    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
+    nodes.write_to_vip();
     nodes.lab(&["kill", "n1"]);
     nodes.wait_for_writes();
     let status = nodes.sh("n3", "baton status").stdout;
@@ -132,12 +138,12 @@ fn a_server_is_added_and_another_one_leaves() {
 
 /// It votes, gets no server, and may leave again.
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_third_machine_only_votes() {
-    let nodes = Nodes::start(3, "trixie");
+    let nodes = Nodes::start(3, Flavour::Trixie);
     nodes.start_client();
-    nodes.type_there(&nodes.setup(3).replace(" n3 ", " --witness n3 "));
-    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
+    nodes.run_on_n1(&nodes.setup(3).replace(" n3 ", " --witness n3 "));
+    nodes.write_to_vip();
     let status = nodes.sh("n1", "baton status").expect(0).stdout;
     assert!(status.contains("n2") && !status.contains("n3"), "{status}");
     nodes.sh("n3", "baton status").expect(0);
@@ -151,10 +157,10 @@ fn a_third_machine_only_votes() {
     nodes.wait_for_writes();
     // It becomes a server, and leaves.
     let device = nodes.fence_device(&["n3"]);
-    nodes.type_there(&format!("baton add n3 --fence '{device}' --yes"));
+    nodes.run_on_n1(&format!("baton add n3 --fence '{device}' --yes"));
     let status = nodes.sh("n1", "baton status").stdout;
     assert!(status.contains("n3"), "{status}");
-    nodes.type_there("baton remove n3 --yes");
+    nodes.run_on_n1("baton remove n3 --yes");
     nodes.wait_for_writes();
     let without = nodes.sh("n1", votes).stdout;
     assert!(without.contains(" 2") && without.contains("2Node"), "{without}");
@@ -162,28 +168,25 @@ fn a_third_machine_only_votes() {
 
 /// There is a way back.
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_cluster_ends_and_its_servers_go_on() {
-    let nodes = Nodes::start(3, "trixie");
+    let nodes = Nodes::start(3, Flavour::Trixie);
     nodes.start_client();
-    nodes.type_there(&nodes.setup(3));
-    nodes.sh("n1", "echo $VIP >/tmp/host").expect(0);
+    nodes.run_on_n1(&nodes.setup(3));
+    nodes.write_to_vip();
+    let began = Instant::now();
+    nodes.run_on_n1("baton remove --all --yes");
     nodes.wait_for_writes();
-    nodes.sh("n1", "true >/tmp/times").expect(0);
-    nodes.type_there("baton remove --all --yes");
-    nodes.wait_for_writes();
-    eprintln!("writes interrupted for {:?}", nodes.longest_gap());
+    eprintln!("writes interrupted for {:?}", nodes.longest_gap(began));
     for node in ["n1", "n2", "n3"] {
         let left = nodes.sh(node, "pgrep 'corosync|pacemakerd'; systemctl is-enabled mariadb");
         assert_eq!(left.stdout, "enabled\n", "{node}");
     }
-    let wanted = nodes.confirmed();
-    let has_all = format!("SELECT @@read_only = 1 AND MAX(id) >= {wanted} FROM shop.orders");
-    let has_all = format!("mariadb --skip-column-names --execute '{has_all}'");
     for node in ["n2", "n3"] {
-        nodes.until(node, &format!("{has_all} | grep -x 1"));
+        nodes.await_all_writes(node);
+        assert_eq!(nodes.sql(node, "SELECT @@read_only + 0"), "1\n", "{node}");
     }
     // And back again: the address is in use, and the replicas are known as such.
-    nodes.type_there(&nodes.setup(3));
+    nodes.run_on_n1(&nodes.setup(3));
     nodes.wait_for_writes();
 }

@@ -10,7 +10,7 @@ pub(super) const READER: &str = "$NET.101";
 const READING_CLIENT: &str = r#"
     client=$(command -v mariadb || command -v mysql)
     while [ -e /tmp/reading ]; do
-        answer=$($client --connect-timeout=1 --user=app --password=app --host="$1" --skip-column-names shop \
+        answer=$($client --connect-timeout=1 --user=app --password=app --host="$1" --skip-column-names app \
             --execute "SELECT CONCAT(@@hostname, ' ', IF(@@read_only = 0, 'primary', 'replica')), COUNT(*) FROM orders" 2>/dev/null)
         echo "$(date +%s%3N) ${answer:-error}" | cut -f 1 >>/tmp/reads
         sleep 0.1
@@ -36,13 +36,13 @@ impl<'a> ReadingClient<'a> {
     /// Starts once `server` answers at `host`.
     pub(super) fn start(nodes: &'a Nodes, host: &str, server: &str) -> ReadingClient<'a> {
         let script = format!("cat >/tmp/read.sh <<'END'\n{READING_CLIENT}\nEND");
-        nodes.type_there(&format!(
+        nodes.run_on_n1(&format!(
             "rm -f /tmp/reads /tmp/reading-stopped; touch /tmp/reading; {script}"
         ));
-        nodes.type_there(&format!("setsid sh /tmp/read.sh {host} >/dev/null 2>&1 &"));
+        nodes.run_on_n1(&format!("setsid sh /tmp/read.sh {host} >/dev/null 2>&1 &"));
         let client = ReadingClient(nodes);
         client.wait_for(server);
-        nodes.type_there("true >/tmp/reads");
+        nodes.run_on_n1("true >/tmp/reads");
         client.wait_for(server);
         client
     }
@@ -53,10 +53,10 @@ impl<'a> ReadingClient<'a> {
     }
 
     pub(super) fn stop(self) -> Reads {
-        self.0.type_there("rm /tmp/reading");
+        self.0.run_on_n1("rm /tmp/reading");
         self.0.until("n1", "test -e /tmp/reading-stopped");
         let (mut reads, mut last_answer, mut is_down) = (Reads::default(), None, false);
-        for line in self.0.type_there("cat /tmp/reads").lines() {
+        for line in self.0.run_on_n1("cat /tmp/reads").lines() {
             let (millis, server) = line.split_once(' ').unwrap();
             if server == "error" {
                 reads.errors += 1;
@@ -83,13 +83,7 @@ pub(super) fn start_reading(nodes: &Nodes) -> ReadingClient<'_> {
 /// Afterwards. The address stays on n2 through its promotion, and moves once, when n1 has become a replica. Only that move may
 /// interrupt the reads.
 pub(super) fn check_reads_after_failover(client: ReadingClient<'_>) {
-    // MySQL keeps a commit that was in progress and never reached the replica, so it may need a rebuild.
-    client
-        .0
-        .until("n1", "baton status >/tmp/status || grep 'baton rebuild n1' /tmp/status");
-    client
-        .0
-        .type_there("if grep 'baton rebuild n1' /tmp/status; then baton rebuild n1 --yes; fi");
+    client.0.recover("n1");
     client.wait_for("n1 replica");
     let reads = client.stop();
     assert_eq!(reads.servers, ["n2 replica", "n2 primary", "n1 replica"], "{reads:?}");
@@ -99,15 +93,15 @@ pub(super) fn check_reads_after_failover(client: ReadingClient<'_>) {
 /// n2 is the primary of two nodes. Its replica fails on a duplicate key, and is repaired.
 fn check_fallback(nodes: &Nodes) {
     let client = ReadingClient::start(nodes, READER, "n1 replica");
-    nodes.write_unlogged("n1", "INSERT INTO shop.orders VALUES (-1)");
-    nodes.sql("n2", "INSERT INTO shop.orders VALUES (-1)");
+    nodes.write_unlogged("n1", "INSERT INTO app.orders VALUES (-1)");
+    nodes.sql("n2", "INSERT INTO app.orders VALUES (-1)");
     client.wait_for("n2 primary");
     let status = words(&nodes.sh("n2", "baton status").stdout);
     assert!(
         status.contains("n2 serves reads at") && status.contains("1062"),
         "{status}"
     );
-    nodes.write_unlogged("n1", "DELETE FROM shop.orders WHERE id = -1");
+    nodes.write_unlogged("n1", "DELETE FROM app.orders WHERE id = -1");
     nodes.sql("n1", "START REPLICA");
     client.wait_for("n1 replica");
     let reads = client.stop();
@@ -118,17 +112,17 @@ fn check_fallback(nodes: &Nodes) {
 /// A replica that cannot reach a running primary loses the address after `max_lag`.
 fn check_disconnected_replica(nodes: &Nodes) {
     let max_lag = "crm_resource --resource db --set-parameter max_lag --parameter-value";
-    nodes.type_there(&format!("{max_lag} 5s"));
+    nodes.run_on_n1(&format!("{max_lag} 5s"));
     let client = ReadingClient::start(nodes, READER, "n1 replica");
-    nodes.type_there(
+    nodes.run_on_n1(
         "nft \"add table inet cut; add chain inet cut out { type filter hook output priority 0; };
             add rule inet cut out ip daddr $NET.12 tcp dport 3306 reject with tcp reset\"",
     );
     client.wait_for("n2 primary");
-    nodes.type_there("nft delete table inet cut");
+    nodes.run_on_n1("nft delete table inet cut");
     client.wait_for("n1 replica");
     client.stop();
-    nodes.type_there(&format!("{max_lag} 60s"));
+    nodes.run_on_n1(&format!("{max_lag} 60s"));
 }
 
 /// Connects to `host`, and verifies that the server's certificate names it; the server's host name.
@@ -138,14 +132,14 @@ fn verified_server(nodes: &Nodes, host: &str) -> String {
         _ => "mysql --ssl-mode=VERIFY_IDENTITY",
     };
     let options = "--ssl-ca=/etc/mysql/baton/ca.pem --user=app --password=app --skip-column-names";
-    let name = nodes.type_there(&format!(
+    let name = nodes.run_on_n1(&format!(
         "{client} {options} --host={host} --execute 'SELECT @@hostname'"
     ));
     name.trim().to_owned()
 }
 
 fn refused(nodes: &Nodes, command: &str, code: u8, reason: &str) {
-    let told = words(&nodes.type_there(&format!("{command} 2>&1; [ $? = {code} ]")));
+    let told = words(&nodes.run_on_n1(&format!("{command} 2>&1; [ $? = {code} ]")));
     assert!(told.contains(reason), "{told}");
 }
 
@@ -158,42 +152,42 @@ fn assert_doctor_accepts_the_addresses(nodes: &Nodes) {
 }
 
 #[test]
-#[ignore = "four minutes"]
+#[ignore = "release check"]
 fn the_reader_virtual_ip_stays_on_a_healthy_replica() {
-    let nodes = Nodes::start(3, "trixie");
+    let nodes = Nodes::start(3, Flavour::Trixie);
     nodes.start_client();
     let setup = |reader: &str| format!("{} --reader-address {reader}/24", nodes.setup(2));
     refused(&nodes, &setup("$VIP"), 3, "other than the primary's virtual IP");
     refused(&nodes, &setup("$NET.12"), 1, "choose a free address");
     refused(&nodes, &setup("$NET.13"), 1, "already in use by another host");
-    let told = words(&nodes.type_there(&setup(READER)));
+    let told = words(&nodes.run_on_n1(&setup(READER)));
     assert!(told.contains("n2 serves reads at"), "{told}");
     assert_eq!(verified_server(&nodes, READER), "n2");
     assert_doctor_accepts_the_addresses(&nodes);
 
     let client = start_reading(&nodes);
-    a_failover_loses_nothing(&nodes, "mariadb");
+    a_failover_loses_nothing(&nodes);
     check_reads_after_failover(client);
     check_fallback(&nodes);
     check_disconnected_replica(&nodes);
 
     let client = ReadingClient::start(&nodes, READER, "n1 replica");
-    nodes.type_there(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
+    nodes.run_on_n1(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
     assert_eq!(client.stop().servers, ["n1 replica"]);
-    nodes.type_there("baton switchover n1 --yes && baton remove n2 --yes");
+    nodes.run_on_n1("baton switchover n1 --yes && baton remove n2 --yes");
     let client = ReadingClient::start(&nodes, READER, "n3 replica");
     assert_eq!(verified_server(&nodes, READER), "n3");
-    nodes.type_there(&format!("nft list table inet baton | grep {READER}"));
-    nodes.type_there("baton remove --all --yes");
+    nodes.run_on_n1(&format!("nft list table inet baton | grep {READER}"));
+    nodes.run_on_n1("baton remove --all --yes");
     client.wait_for("n1 primary");
     client.stop();
     assert_eq!(verified_server(&nodes, READER), "n1");
 }
 
 #[test]
-#[ignore = "four minutes"]
+#[ignore = "release check"]
 fn a_mysql_cluster_without_a_virtual_ip_gets_both_later() {
-    let nodes = Nodes::start(2, "sid");
+    let nodes = Nodes::start(2, Flavour::Sid);
     nodes.start_client();
     refused(
         &nodes,
@@ -202,7 +196,7 @@ fn a_mysql_cluster_without_a_virtual_ip_gets_both_later() {
         "--without-address",
     );
     let without = nodes.setup(2).replace("--address $VIP/24", "--without-address");
-    let told = words(&nodes.type_there(&without.replace(" --without-drill", "")));
+    let told = words(&nodes.run_on_n1(&without.replace(" --without-drill", "")));
     for part in ["n2 was fenced in", "n1 is primary: writes", "docs/load-balancing.md"] {
         assert!(told.contains(part), "{told}");
     }
@@ -212,50 +206,50 @@ fn a_mysql_cluster_without_a_virtual_ip_gets_both_later() {
 
     let servers = || ["n1", "n2"].map(|node| nodes.sh(node, "pgrep -x mysqld").expect(0).stdout);
     let before = servers();
-    nodes.type_there(&nodes.setup(2));
+    nodes.run_on_n1(&nodes.setup(2));
     assert_eq!(verified_server(&nodes, "$VIP"), "n1");
     refused(&nodes, &without, 3, "this cluster has a virtual IP");
     for reader in ["$NET.102", READER] {
-        nodes.type_there(&format!("{} --reader-address {reader}/24", nodes.setup(2)));
+        nodes.run_on_n1(&format!("{} --reader-address {reader}/24", nodes.setup(2)));
         assert_eq!(verified_server(&nodes, reader), "n2");
     }
     nodes.sh("n2", "ip address | grep -F $NET.102").expect(1);
     assert_eq!(servers(), before, "a server was restarted");
 
     let client = start_reading(&nodes);
-    a_failover_loses_nothing(&nodes, "mysql");
+    a_failover_loses_nothing(&nodes);
     check_reads_after_failover(client);
     check_fallback(&nodes);
 }
 
 #[test]
-#[ignore = "three minutes"]
+#[ignore = "release check"]
 fn nodes_join_and_leave_a_cluster_without_a_virtual_ip() {
-    let nodes = Nodes::start(3, "trixie");
+    let nodes = Nodes::start(3, Flavour::Trixie);
     nodes.start_client();
-    nodes.type_there(&nodes.setup(2).replace("--address $VIP/24", "--without-address"));
-    nodes.type_there(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
-    nodes.type_there("baton remove n2 --yes && baton status");
-    let allowed = nodes.type_there("nft list table inet baton");
-    let is_allowed = |last: u8| allowed.contains(&format!("{}.{last} ", nodes.net));
+    nodes.run_on_n1(&nodes.setup(2).replace("--address $VIP/24", "--without-address"));
+    nodes.run_on_n1(&format!("baton add n3 --fence '{}' --yes", nodes.fence_device(&["n3"])));
+    nodes.run_on_n1("baton remove n2 --yes && baton status");
+    let allowed = nodes.run_on_n1("nft list table inet baton");
+    let is_allowed = |last: u8| allowed.contains(&format!("{}.{last} ", nodes.network()));
     assert!(is_allowed(13) && !is_allowed(12), "{allowed}");
-    let told = nodes.type_there("baton remove --all --yes");
+    let told = nodes.run_on_n1("baton remove --all --yes");
     assert!(!told.contains("virtual IP"), "{told}");
     nodes.wait_for_writes();
 }
 
 #[test]
-#[ignore = "two minutes"]
+#[ignore = "release check"]
 fn a_cluster_without_a_virtual_ip_is_adopted() {
-    let nodes = Nodes::start(2, "trixie");
+    let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
-    nodes.type_there(&Vec::from_iter(OTHER_AGENT.lines().filter(|line| !line.contains("vip"))).join("\n"));
+    nodes.run_on_n1(&Vec::from_iter(OTHER_AGENT.lines().filter(|line| !line.contains("vip"))).join("\n"));
     nodes.until("n1", "crm_mon --one-shot | grep 'Promoted: . n1'");
     nodes.start_client();
-    let told = words(&nodes.type_there(&nodes.setup(2).replace("n1 n2 --address $VIP/24", "--adopt")));
+    let told = words(&nodes.run_on_n1(&nodes.setup(2).replace("n1 n2 --address $VIP/24", "--adopt")));
     assert!(told.contains("This cluster has no virtual IP"), "{told}");
     nodes.wait_for_writes();
     nodes.lab(&["kill", "n1"]);

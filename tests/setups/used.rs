@@ -14,9 +14,10 @@ struct Used {
     settings: String,
 }
 
+/// Starts without the cluster's packages.
 #[test]
 fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
-    let used = Used::start("trixie", "mariadb");
+    let used = Used::start(Nodes::start_bare(2, Flavour::Trixie), TABLES);
     let (nodes, client) = (&used.nodes, used.client);
     used.check_refusals();
     failures::check_rollback(nodes, &nodes.setup(2), client, &["n1"]);
@@ -25,7 +26,8 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     systemd::check_own_unit(nodes, client);
     systemd::check_dependent_unit(nodes, client);
     systemd::check_pacemaker_stop(nodes, client);
-    used.live();
+    used.maintain();
+    systemd::return_to_n1(nodes);
     members::check_rerun_with_sudo(nodes, &nodes.setup(2));
     members::check_removal_through_join(nodes, client);
     used.check_after_removal();
@@ -33,41 +35,55 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
 
 #[test]
 fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
-    let used = Used::start("sid", "mysql");
+    let used = Used::start(Nodes::start(2, Flavour::Sid), TABLES);
     let nodes = &used.nodes;
     used.set_up(&nodes.setup(2));
     members::check_lock(nodes, &nodes.setup(2));
-    used.live();
-    nodes.type_there("baton remove --all --yes");
+    nodes.run_on_n1("baton switchover n2 --yes");
+    used.check_application("n2");
+    systemd::return_to_n1(nodes);
+    nodes.run_on_n1("baton remove --all --yes");
     used.check_after_removal();
 }
 
 #[test]
-#[ignore = "five minutes"]
-fn a_used_mariadb_server_is_backed_up_and_gets_a_third_node() {
-    back_up_and_add_a_node("trixie", "mariadb");
+#[ignore = "release check"]
+fn a_used_mysql_server_is_maintained_and_rebooted() {
+    let used = Used::start(Nodes::start(2, Flavour::Sid), TABLES);
+    used.set_up(&used.nodes.setup(2));
+    used.maintain();
+    used.check_reboot_and_power_cut();
 }
 
 #[test]
-#[ignore = "five minutes"]
-fn a_used_mysql_server_is_backed_up_and_gets_a_third_node() {
-    back_up_and_add_a_node("sid", "mysql");
+#[ignore = "release check"]
+fn a_used_mariadb_server_is_rebooted_backed_up_and_gets_a_third_node() {
+    let used = Used::start(Nodes::start(3, Flavour::Trixie), TABLES);
+    used.set_up(&used.nodes.setup(2));
+    used.check_reboot_and_power_cut();
+    back_up_and_add_a_node(&used);
 }
 
-fn back_up_and_add_a_node(flavour: &str, client: &'static str) {
-    let used = Used::start_on(Nodes::start(3, flavour), client, TABLES);
-    let nodes = &used.nodes;
-    used.set_up(&nodes.setup(2));
-    systemd::check_own_unit(nodes, client);
+#[test]
+#[ignore = "release check"]
+fn a_used_mysql_server_is_backed_up_and_gets_a_third_node() {
+    let used = Used::start(Nodes::start(3, Flavour::Sid), TABLES);
+    used.set_up(&used.nodes.setup(2));
+    systemd::check_own_unit(&used.nodes, used.client);
+    back_up_and_add_a_node(&used);
+}
+
+fn back_up_and_add_a_node(used: &Used) {
+    let (nodes, client) = (&used.nodes, used.client);
+    nodes.stop_client();
     systemd::check_launch_failure(nodes);
     systemd::check_oom_kill(nodes, client);
-    nodes.stop_client();
     backup::check_checksums(nodes, client);
     backup::check_backup_and_restore(nodes, client);
 
     let (device, link) = (nodes.fence_device(&["n3"]), nodes.second_link());
-    nodes.type_there(&format!("baton add n3 --fence '{device}' --second-link {link} --yes"));
-    nodes.type_there("scp -p /root/.my.cnf n3: && baton switchover n3 --yes");
+    nodes.run_on_n1(&format!("baton add n3 --fence '{device}' --second-link {link} --yes"));
+    nodes.run_on_n1("scp -p /root/.my.cnf n3: && baton switchover n3 --yes");
     used.check_application("n3");
 }
 
@@ -75,38 +91,36 @@ fn back_up_and_add_a_node(flavour: &str, client: &'static str) {
 #[test]
 #[ignore = "a measurement"]
 fn the_cost_of_setup_grows_at_most_linearly_on_mariadb() {
-    compare_table_counts("trixie", "mariadb");
+    compare_table_counts(Flavour::Trixie);
 }
 
 #[test]
 #[ignore = "a measurement"]
 fn the_cost_of_setup_grows_at_most_linearly_on_mysql() {
-    compare_table_counts("sid", "mysql");
+    compare_table_counts(Flavour::Sid);
 }
 
-fn compare_table_counts(flavour: &str, client: &'static str) {
+fn compare_table_counts(flavour: Flavour) {
     let [few, many] = [TABLES, 10 * TABLES].map(|tables| {
-        let used = Used::start_on(Nodes::start(2, flavour), client, tables);
+        let used = Used::start(Nodes::start(2, flavour), tables);
         let began = Instant::now();
-        used.nodes.type_there(&used.nodes.setup(2));
-        eprintln!("{client}: setup with {tables} tables took {:.0?}", began.elapsed());
+        used.nodes.run_on_n1(&used.nodes.setup(2));
+        eprintln!("{flavour:?}: setup with {tables} tables took {:.0?}", began.elapsed());
         began.elapsed()
     });
-    assert!(many <= 10 * few);
+    check_bound("setup with ten times the tables", many, 10 * few);
 }
 
 impl Used {
-    fn start(flavour: &str, client: &'static str) -> Used {
-        Used::start_on(Nodes::start(2, flavour), client, TABLES)
-    }
-
-    fn start_on(nodes: Nodes, client: &'static str, tables: u32) -> Used {
-        nodes.start_client();
-        nodes.type_there(&format!(
+    fn start(mut nodes: Nodes, tables: u32) -> Used {
+        let client = nodes.lab.family().client();
+        nodes.sql("n1", &schema());
+        nodes.run_on_n1(&format!(
             "bash -s {client} {tables} <<'SCRIPT'\n{}SCRIPT",
             include_str!("used-server.sh")
         ));
-        nodes.wait_for_writes();
+        nodes.port = 3307;
+        nodes.write_to(LOCALHOST);
         let settings = nodes.sql("n1", SETTINGS);
         Used {
             nodes,
@@ -118,7 +132,7 @@ impl Used {
     /// Each of these would otherwise fail after the database has been stopped.
     fn check_refusals(&self) {
         let setup = self.nodes.setup(2).replace("-n2", "-n9");
-        let told = words(&self.nodes.type_there(&format!(
+        let told = words(&self.nodes.run_on_n1(&format!(
             "cp /etc/mysql/mariadb.cnf /tmp; printf '[mysqld]\\nbind-address = ::1\\nmax_conections = 5\\n' >>/etc/mysql/my.cnf
             {setup}; cp /tmp/mariadb.cnf /etc/mysql
             mv /root/.my.cnf /root/login.cnf; {setup}
@@ -138,13 +152,13 @@ impl Used {
         let nodes = &self.nodes;
         nodes.sql("n1", "SET GLOBAL wait_timeout = 4242");
         let typed = setup.replace(" n1 n2 ", " N1 $NET.12 ");
-        let told = nodes.type_there(&format!("{typed} --second-link {}", nodes.second_link()));
+        let told = nodes.run_on_n1(&format!("{typed} --second-link {}", nodes.second_link()));
         eprintln!("{told}");
         let told = words(&told);
         for phrase in [
             "innodb_flush_log_at_trx_commit: 2 -> 1",
             "Its current data is kept in /var/lib/mysql, and the copy goes to /srv/db",
-            "Tables without a primary key can delay replication and a failover by minutes: `shop`.`log`",
+            "Tables without a primary key can delay replication and a failover by minutes: `app`.`log`",
             "verified against a CA of this cluster",
         ] {
             assert!(told.contains(phrase), "{phrase}: {told}");
@@ -161,13 +175,14 @@ impl Used {
                 assert!(told.contains(phrase), "{phrase}: {told}");
             }
         }
-        nodes.type_there(&format!(
-            "set -e; {0} </var/lib/baton/application-users.sql; echo $VIP >/tmp/host
+        nodes.run_on_n1(&format!(
+            "set -e; {0} </var/lib/baton/application-users.sql
             {0} --execute \"ALTER USER root@localhost IDENTIFIED BY 'Root-pass-2'\"
             sed -i s/Root-pass-1/Root-pass-2/ /root/.my.cnf && scp -p /root/.my.cnf n2:
             ssh n2 dpkg --verify baton && systemctl is-active worker && corosync-cfgtool -n | grep 'LINK: 1.* connected'",
             self.client
         ));
+        nodes.write_to_vip();
         assert_eq!(
             ["n1", "n2"].map(|node| nodes.sql(node, "SELECT @@server_id")),
             ["42\n", "43\n"]
@@ -183,7 +198,7 @@ impl Used {
         let nodes = &self.nodes;
         // The phases of the latest move are added to the history a few seconds later.
         let look = "baton history 99 --json | grep epoch; stonith_admin --history '*'; ssh n2 pgrep -x mariadbd";
-        let state = || nodes.type_there(look);
+        let state = || nodes.run_on_n1(look);
         let before = state();
         for (begin, end) in [("freeze", "thaw"), ("pause", "unpause")] {
             nodes.lab(&[begin, "n1"]);
@@ -193,41 +208,46 @@ impl Used {
             nodes.until("n1", "baton status");
         }
         let cut = "table ip cut { chain in { type filter hook input priority 0; udp dport 5405 drop; }; }";
-        nodes.type_there(&format!("nft '{cut}'"));
+        nodes.run_on_n1(&format!("nft '{cut}'"));
         nodes.until("n1", "corosync-cfgtool -s | grep disconnected");
         nodes.wait_for_writes();
-        nodes.type_there("crm_attribute --name probe --update 1 && ssh n2 baton status && nft delete table ip cut");
+        nodes.run_on_n1("crm_attribute --name probe --update 1 && ssh n2 baton status && nft delete table ip cut");
         assert_eq!(state(), before);
     }
 
-    /// Ends with n1 as the primary.
-    fn live(&self) {
+    /// Ends with n2 as the primary.
+    fn maintain(&self) {
         let nodes = &self.nodes;
         systemd::check_package_upgrade(nodes, self.client);
         systemd::check_log_rotation(nodes, self.client);
         self.check_certificate_renewal();
         self.check_apply_config();
         self.check_application("n2");
+    }
 
+    /// Ends with n1 as the primary.
+    fn check_reboot_and_power_cut(&self) {
+        let nodes = &self.nodes;
         nodes.reboot(&["n1", "n2"]);
         nodes.until("n1", "systemctl is-active worker && baton status");
-        nodes.resume_client("$VIP");
+        nodes.wait_for_writes();
         // Both nodes have everything, so either may have been promoted.
-        nodes.type_there("baton status | grep '^n2 is primary' || baton switchover n2 --yes");
+        nodes.run_on_n1("baton status | grep '^n2 is primary' || baton switchover n2 --yes");
         nodes.wait_for_writes();
         // Fencing powers it on again.
         nodes.lab(&["poweroff", "n2"]);
         nodes.wait_for_writes();
         self.check_application("n1");
-        nodes.until("n1", "baton status");
+        assert_writes_at(&nodes.server("n1"), &nodes.acknowledged());
+        nodes.recover("n2");
     }
 
     fn check_certificate_renewal(&self) {
         let serial = "openssl s_client -starttls mysql -connect n2:3307 -CAfile /etc/mysql/baton/ca.pem -verify_hostname n2 \
                       -verify_return_error </dev/null | openssl x509 -noout -serial";
-        let before = self.nodes.type_there(serial);
-        self.nodes.type_there("baton renew-certificates --yes");
-        assert_ne!(self.nodes.type_there(serial), before);
+        let before = self.nodes.run_on_n1(serial);
+        self.nodes.run_on_n1("baton renew-certificates --yes");
+        assert_ne!(self.nodes.run_on_n1(serial), before);
         let replica = format!(
             "{} --vertical --execute 'SHOW REPLICA STATUS' | grep 'Verify_Server_Cert: Yes'",
             self.client
@@ -239,10 +259,10 @@ impl Used {
     fn check_apply_config(&self) {
         let (nodes, file) = (&self.nodes, "/etc/mysql/conf.d/timeouts.cnf");
         let apply = |line: &str| format!("printf '[mysqld]\\n{line}\\n' >{file}; baton apply-config {file} --yes");
-        let told = words(&nodes.type_there(&format!("{}; [ $? = 2 ]", apply("wait_timeot = 777"))));
+        let told = words(&nodes.run_on_n1(&format!("{}; [ $? = 2 ]", apply("wait_timeot = 777"))));
         assert!(told.contains("unknown variable 'wait_timeot=777'"), "{told}");
         nodes.sh("n2", &format!("test -e {file}")).expect(1);
-        nodes.type_there(&apply("wait_timeout = 777"));
+        nodes.run_on_n1(&apply("wait_timeout = 777"));
         for node in ["n1", "n2"] {
             assert_eq!(nodes.sql(node, "SELECT @@global.wait_timeout"), "777\n");
         }
@@ -254,7 +274,7 @@ impl Used {
             self.client
         );
         self.nodes
-            .type_there(&format!("{login} --skip-column-names blog --execute \"{statements}\""))
+            .run_on_n1(&format!("{login} --skip-column-names blog --execute \"{statements}\""))
     }
 
     /// The time zone and `sql_mode` are the same, the application may create a trigger, and its enabled events run.
@@ -277,15 +297,11 @@ impl Used {
         nodes.wait_for_writes();
         self.check_application("n1");
         nodes.stop_client();
-        let all = format!(
-            "SELECT COUNT(*) >= {} AND COUNT(*) = MAX(id) FROM shop.orders",
-            nodes.confirmed()
-        );
         for node in ["n1", "n2"] {
-            nodes.until(node, &format!("{} --execute '{all}' | grep -x 1", self.client));
+            nodes.await_all_writes(node);
             assert_eq!(nodes.sql(node, SETTINGS), self.settings);
         }
         assert_eq!(nodes.sql("n2", "SELECT @@event_scheduler"), "OFF\n");
-        nodes.type_there("systemctl is-active worker");
+        nodes.run_on_n1("systemctl is-active worker");
     }
 }

@@ -19,7 +19,7 @@ fn await_health(nodes: &Nodes) {
 
 pub(super) fn return_to_n1(nodes: &Nodes) {
     await_health(nodes);
-    nodes.type_there("baton switchover n1 --yes");
+    nodes.run_on_n1("baton switchover n1 --yes");
     await_health(nodes);
 }
 
@@ -41,10 +41,10 @@ pub(super) fn check_own_unit(nodes: &Nodes, client: &str) {
             \"Environment=GREETING=hello 'MYSQLD_OPTS=$options --loose-from-drop-in'\" >{drop_in} && systemctl daemon-reload"
     );
     nodes.sh("n2", &add).expect(0);
-    nodes.type_there("baton standby n2 --yes");
+    nodes.run_on_n1("baton standby n2 --yes");
     nodes.sh("n2", &format!("systemctl start {UNIT}")).expect(1);
     nodes.sh("n2", SERVERS).expect(1);
-    nodes.type_there("baton unstandby n2");
+    nodes.run_on_n1("baton unstandby n2");
     let look = format!("cd /proc/{MAIN_PID} && cat oom_score_adj cmdline environ | tr '\\0' '\\n'");
     let process = nodes.sh("n2", &look).expect(0).stdout;
     assert!(
@@ -60,7 +60,7 @@ pub(super) fn check_own_unit(nodes: &Nodes, client: &str) {
     let restart = nodes.sh("n2", &format!("systemctl show --property Restart {UNIT} {client}"));
     assert_eq!(words(&restart.stdout), "Restart=no Restart=no");
     await_health(nodes);
-    let status = nodes.type_there("baton status");
+    let status = nodes.run_on_n1("baton status");
     assert!(!status.contains("loose-from-drop-in"), "{status}");
     nodes
         .sh("n2", &format!("rm {drop_in} && systemctl daemon-reload"))
@@ -70,11 +70,11 @@ pub(super) fn check_own_unit(nodes: &Nodes, client: &str) {
 /// Pacemaker gets the server's own error, instead of a timeout.
 pub(super) fn check_launch_failure(nodes: &Nodes) {
     let file = "/etc/mysql/conf.d/mistake.cnf";
-    nodes.type_there("baton standby n2 --yes");
+    nodes.run_on_n1("baton standby n2 --yes");
     nodes
         .sh("n2", &format!("printf '[mysqld]\\nmax_conections = 5\\n' >{file}"))
         .expect(0);
-    nodes.type_there("crm_attribute --node n2 --name standby --delete");
+    nodes.run_on_n1("crm_attribute --node n2 --name standby --delete");
     nodes.until(
         "n1",
         "crm_mon --output-as=xml | grep 'the server exited during startup (exit status: '",
@@ -82,24 +82,24 @@ pub(super) fn check_launch_failure(nodes: &Nodes) {
     let logged = "journalctl --unit pacemaker | grep 'exited during startup.*unknown variable.*max_conections'";
     nodes.until("n2", logged);
     nodes.sh("n2", &format!("rm {file}")).expect(0);
-    nodes.type_there("crm_resource --cleanup --resource db --node n2");
+    nodes.run_on_n1("crm_resource --cleanup --resource db --node n2");
     await_health(nodes);
 }
 
 /// `worker.service` on n1 requires the distribution's unit.
 pub(super) fn check_dependent_unit(nodes: &Nodes, client: &str) {
-    let server = nodes.type_there(SERVERS);
-    nodes.type_there(&format!("systemctl is-active worker && systemctl is-active {client}"));
-    let stopped = nodes.type_there(&format!(
+    let server = nodes.run_on_n1(SERVERS);
+    nodes.run_on_n1(&format!("systemctl is-active worker && systemctl is-active {client}"));
+    let stopped = nodes.run_on_n1(&format!(
         "systemctl stop {client} && systemctl status {client} || [ $? = 3 ]"
     ));
     assert!(stopped.contains("Pacemaker runs the database"), "{stopped}");
-    nodes.type_there(&format!("systemctl restart worker && systemctl is-active {client}"));
+    nodes.run_on_n1(&format!("systemctl restart worker && systemctl is-active {client}"));
     nodes.sh("n1", &format!("systemctl restart {client}")).expect(4);
-    assert_eq!(nodes.type_there(SERVERS), server);
+    assert_eq!(nodes.run_on_n1(SERVERS), server);
     assert_eq!(sql(nodes, "n1", client, "SELECT 1"), "1", "the socket is still there");
 
-    nodes.type_there(&format!("systemctl enable {client}"));
+    nodes.run_on_n1(&format!("systemctl enable {client}"));
     let mended = nodes.sh("n1", "baton doctor --fix --yes").stdout;
     assert!(
         mended.contains(&format!("done: systemctl disable {client}.service")),
@@ -116,28 +116,28 @@ fn reinstall_server(nodes: &Nodes, node: &str, client: &str) {
 
 /// On the running primary, as unattended upgrades do it, and on a node in standby. n1 has a pending restart in between.
 pub(super) fn check_package_upgrade(nodes: &Nodes, client: &str) {
-    let processes = nodes.type_there(CLUSTER_PROCESSES);
-    nodes.type_there("baton standby n2 --yes");
+    let processes = nodes.run_on_n1(CLUSTER_PROCESSES);
+    nodes.run_on_n1("baton standby n2 --yes");
     std::thread::scope(|scope| {
         scope.spawn(|| reinstall_server(nodes, "n2", client));
         reinstall_server(nodes, "n1", client);
     });
     nodes.sh("n2", SERVERS).expect(1);
-    nodes.type_there("baton unstandby n2");
+    nodes.run_on_n1("baton unstandby n2");
     // With a replaced library, Corosync and Pacemaker are outdated as well.
-    nodes.type_there("qb=$(realpath /usr/lib/*/libqb.so.100) && cp -p $qb $qb.new && mv $qb.new $qb");
-    let restarted = nodes.type_there("needrestart -r a 2>&1");
+    nodes.run_on_n1("qb=$(realpath /usr/lib/*/libqb.so.100) && cp -p $qb $qb.new && mv $qb.new $qb");
+    let restarted = nodes.run_on_n1("needrestart -r a 2>&1");
     for unit in [UNIT, "corosync.service", "pacemaker.service"] {
         let (_, deferred) = restarted.split_once("being deferred").expect(&restarted);
         assert!(deferred.contains(unit), "{restarted}");
     }
-    assert_eq!(nodes.type_there(CLUSTER_PROCESSES), processes);
-    nodes.type_there("systemctl is-active worker");
+    assert_eq!(nodes.run_on_n1(CLUSTER_PROCESSES), processes);
+    nodes.run_on_n1("systemctl is-active worker");
     for node in ["n1", "n2"] {
         let open = format!("runuser -u nobody -- test -x /run/mysqld && systemctl is-active {client}");
         nodes.sh(node, &open).expect(0);
     }
-    nodes.type_there("baton restart n1 --yes");
+    nodes.run_on_n1("baton restart n1 --yes");
     return_to_n1(nodes);
 }
 
@@ -162,18 +162,18 @@ pub(super) fn check_pacemaker_stop(nodes: &Nodes, client: &str) {
 
 /// Containers cannot make systemd see an out-of-memory kill. So this sends the same signal, and checks what systemd would decide by.
 pub(super) fn check_oom_kill(nodes: &Nodes, client: &str) {
-    let pacemaker = nodes.type_there("pgrep -x pacemakerd");
-    let policies = nodes.type_there(&format!("systemctl show --value --property OOMPolicy pacemaker {UNIT}"));
+    let pacemaker = nodes.run_on_n1("pgrep -x pacemakerd");
+    let policies = nodes.run_on_n1(&format!("systemctl show --value --property OOMPolicy pacemaker {UNIT}"));
     assert_eq!(words(&policies), "continue continue");
-    nodes.type_there(&format!("grep {UNIT} /proc/{MAIN_PID}/cgroup && kill -KILL {MAIN_PID}"));
+    nodes.run_on_n1(&format!("grep {UNIT} /proc/{MAIN_PID}/cgroup && kill -KILL {MAIN_PID}"));
     nodes.until(
         "n2",
         &format!("{client} --execute 'SELECT @@read_only + 0' | grep -x 0"),
     );
     nodes.until("n1", &format!("systemctl is-active {UNIT}"));
-    nodes.type_there("crm_resource --wait && crm_resource --cleanup --resource db");
+    nodes.run_on_n1("crm_resource --wait && crm_resource --cleanup --resource db");
     return_to_n1(nodes);
-    assert_eq!(nodes.type_there("pgrep -x pacemakerd"), pacemaker);
+    assert_eq!(nodes.run_on_n1("pgrep -x pacemakerd"), pacemaker);
 }
 
 /// With the package's own rules, applied to the directory of the server's log.

@@ -5,7 +5,7 @@ use super::*;
 const PAGE: &str = include_str!("../../docs/backup.md");
 const SCRIPT: &str = "/usr/local/sbin/db-backup";
 /// Debian's percona-toolkit cannot be installed beside its MySQL, so the tool runs in a container of this image there.
-const TOOLKIT_IMAGE: &str = "baton-lab-systemd:trixie";
+const TOOLKIT_IMAGE: &str = "baton-lab-preinstalled:trixie";
 const INSTALL_TOOLKIT: &str = "NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends percona-toolkit";
 const SAMPLE: &str = "CREATE DATABASE `old books`; USE `old books`;
     CREATE TABLE titles (id INT PRIMARY KEY, cover BLOB); INSERT INTO titles VALUES (1, 0x00FF27), (2, NULL);
@@ -29,7 +29,7 @@ fn blocks<const N: usize>(heading: &str) -> [&'static str; N] {
 
 /// Runs a script that may take minutes, and returns its output.
 fn shell(nodes: &Nodes, node: &str, script: &str) -> String {
-    finish(&mut nodes.shell(node, &format!("set -e\n{script}")))
+    nodes.run_on(node, &format!("set -e\n{script}"))
 }
 
 fn sql(nodes: &Nodes, node: &str, client: &str, statements: &str) -> String {
@@ -43,7 +43,7 @@ fn await_replica(nodes: &Nodes, client: &str) {
     sql(nodes, "n1", client, "DROP DATABASE replicated");
     nodes.until("n2", &format!("! {client} replicated -e 'DO 1'"));
     nodes.until("n1", "baton status");
-    assert!(nodes.type_there("baton status || true").starts_with("n1 is primary"));
+    assert!(nodes.run_on_n1("baton status || true").starts_with("n1 is primary"));
 }
 
 /// Runs the cron job on both nodes, in cron's environment. Returns the nodes that took a backup.
@@ -77,16 +77,16 @@ pub(super) fn check_backup_and_restore(nodes: &Nodes, client: &str) {
     assert_eq!(run_backup(nodes, crontab), ["n2"]);
     let name = shell(nodes, "n2", "ls /var/backups/db");
 
-    nodes.type_there("baton standby n2 --yes");
+    nodes.run_on_n1("baton standby n2 --yes");
     assert_eq!(run_backup(nodes, crontab), ["n1"]);
-    nodes.type_there("baton unstandby n2");
+    nodes.run_on_n1("baton unstandby n2");
     await_replica(nodes, client);
 
     let damage =
         "DROP USER reader@localhost; DROP ROLE readers; USE `old books`; DELETE FROM titles; DROP TRIGGER doubled;
         DROP PROCEDURE add_title; DROP EVENT yearly; CREATE TABLE later (id INT PRIMARY KEY)";
     sql(nodes, "n1", client, damage);
-    nodes.type_there("scp -rp n2:/var/backups/db /var/backups");
+    nodes.run_on_n1("scp -rp n2:/var/backups/db /var/backups");
     for command in blocks::<2>("The whole cluster") {
         shell(
             nodes,
@@ -130,8 +130,6 @@ pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
     let table = "CREATE DATABASE compared; USE compared; CREATE TABLE equal (id INT PRIMARY KEY, v INT);
         CREATE TABLE drifted LIKE equal; INSERT INTO equal VALUES (1, 1); INSERT INTO drifted VALUES (1, 1)";
     sql(nodes, "n1", client, table);
-    // The tool cannot split a table without a key, and refuses one that it considers too large.
-    sql(nodes, "n1", client, "TRUNCATE TABLE shop.log");
     shell(nodes, "n1", &account.replace("mariadb", client));
     await_replica(nodes, client);
     // MySQL's super_read_only stops even root.
@@ -145,12 +143,13 @@ pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
 
     let port = sql(nodes, "n1", client, "SELECT @@port");
     let checksum = checksum
-        .replace("VIRTUAL_IP", &format!("{}.100", nodes.net))
+        .replace("VIRTUAL_IP", &nodes.lab.vip())
         .replace("3306", port.trim());
     let script = format!("{INSTALL_TOOLKIT}\n{checksum}");
     if client == "mysql" {
-        let network = format!("--network=container:{}", nodes.container("n1"));
-        finish(Command::new("docker").args([
+        let network = format!("--network=container:{}", nodes.lab.container(named("n1")));
+        let mut docker = lab::program("docker");
+        docker.args([
             "run",
             "--rm",
             &network,
@@ -158,7 +157,8 @@ pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
             TOOLKIT_IMAGE,
             "-ec",
             &script,
-        ]));
+        ]);
+        must(lab::output(docker));
     } else {
         shell(nodes, "n1", &script);
     }
