@@ -47,6 +47,7 @@ fn shipped() -> &'static str {
 }
 
 #[test]
+#[ignore = "needs the release build: make release-check"]
 fn the_shipped_file_needs_no_other() {
     let headers = output("readelf", &["--program-headers", "--wide", shipped()]);
     assert!(!headers.contains("INTERP"), "it asks for a dynamic loader:\n{headers}");
@@ -55,6 +56,7 @@ fn the_shipped_file_needs_no_other() {
 }
 
 #[test]
+#[ignore = "needs the release build: make release-check"]
 fn the_shipped_file_is_small() {
     let size = std::fs::metadata(shipped()).unwrap().len();
     assert!(size <= LARGEST, "{size} bytes");
@@ -89,7 +91,7 @@ fn the_licences_of_linked_code_are_installed() {
     let manifest = std::fs::read_to_string(format!("{SOURCE}/Cargo.toml")).unwrap();
     let direct = manifest.lines().skip_while(|line| *line != "[dependencies]").skip(1);
     let direct = direct.take_while(|line| !line.starts_with('['));
-    let direct: Vec<&str> = direct.filter_map(|line| Some(line.split_once(" = ")?.0)).collect();
+    let direct: Vec<&str> = direct.filter_map(|line| Some(line.split_once([' ', '.'])?.0)).collect();
     assert!(direct.contains(&"mysql"), "{direct:?}");
     for name in direct {
         assert!(section(name).is_some_and(|text| text.contains("\n-------- ")), "{name}");

@@ -9,16 +9,15 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
-mod support;
-
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
-use std::sync::OnceLock;
+use std::time::Duration;
 
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
-use support::{BINARY, Ended, run, scratch, unique};
+use support::wait::scaled;
+use support::{Ended, provide, run, scratch, unique};
 
 const IMAGE: &str = "baton-lab:trixie";
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
@@ -41,6 +40,7 @@ struct Container(String);
 impl Container {
     fn with_baton() -> Container {
         let container = Container(unique("baton-examples"));
+        let lifetime = scaled(Duration::from_secs(900)).as_secs().to_string();
         let started = docker(&[
             "run",
             "--detach",
@@ -51,21 +51,17 @@ impl Container {
             "--entrypoint",
             "sleep",
             IMAGE,
-            "900",
+            &lifetime,
         ]);
         assert_eq!(
             started.code, 0,
             "tests/setup makes the image {IMAGE} (vagrant/lab image): {started:#?}"
         );
-        let stage = scratch();
-        let archive = stage.path().join("stage.tar");
-        let tree = stage.path().join("tree");
-        let (archive, tree) = (archive.to_str().unwrap(), tree.to_str().unwrap());
-        let directory = format!("DESTDIR={tree}");
-        let binary = format!("BINARY={BINARY}");
-        // The binary is there: make must not build another one.
-        program("make", &["-C", ROOT, "install", &directory, &binary, "-o", BINARY]).expect(0);
-        program("tar", &["--create", "--file", archive, "--directory", tree, "."]).expect(0);
+        let stage = provide("package", &[env!("CARGO_BIN_EXE_baton")]).join("stage");
+        let directory = scratch();
+        let archive = directory.path().join("stage.tar");
+        let (archive, stage) = (archive.to_str().unwrap(), stage.to_str().unwrap());
+        program("tar", &["--create", "--file", archive, "--directory", stage, "."]).expect(0);
         container.copy(archive, "/tmp/stage.tar");
         container.copy(&format!("{ROOT}/crm-examples"), "/examples");
         container.copy(&format!("{ROOT}/tests/pcs"), "/pcs");
@@ -158,47 +154,28 @@ fn examples(extension: &str) -> Vec<String> {
     found
 }
 
-/// An example, the configuration that it makes, and what the tools said.
-type Loaded = (String, String, Vec<String>);
-
-/// All examples of one form. pcs takes its time, and two tests want to know.
-fn loaded(extension: &'static str) -> &'static [Loaded] {
-    static CRM: OnceLock<Vec<Loaded>> = OnceLock::new();
-    static PCS: OnceLock<Vec<Loaded>> = OnceLock::new();
-    let place = if extension == ".crm" { &CRM } else { &PCS };
-    place.get_or_init(|| {
-        let container = Container::with_baton();
-        let load = |example: String| {
-            let (cib, remarks) = container.load(&example);
-            (example, cib, remarks)
-        };
-        examples(extension).into_iter().map(load).collect()
-    })
-}
-
-fn no_remarks(extension: &'static str) {
-    for (example, _, remarks) in loaded(extension) {
-        assert_eq!(*remarks, Vec::<String>::new(), "{example}");
-    }
+#[test]
+fn both_forms_of_the_basic_example_load_and_agree() {
+    assert_both_forms_load_and_agree(&["three-nodes.crm".to_owned()]);
 }
 
 #[test]
-fn crmsh_and_pacemaker_accept_every_example_without_a_remark() {
-    no_remarks(".crm");
+#[ignore = "takes minutes: make release-check"]
+fn both_forms_of_every_example_load_and_agree() {
+    assert_both_forms_load_and_agree(&examples(".crm"));
 }
 
-#[test]
-fn pcs_and_pacemaker_accept_every_example_without_a_remark() {
-    no_remarks(".pcs");
-}
-
-#[test]
-fn both_forms_of_an_example_configure_the_same() {
-    for (example, cib, _) in loaded(".crm") {
-        let crmsh = essentials(cib);
-        let twin = example.replace(".crm", ".pcs");
-        let pcs = loaded(".pcs").iter().find(|(name, _, _)| *name == twin);
-        let pcs = essentials(&pcs.expect("both forms").1);
+/// crmsh, pcs and Pacemaker accept each example without a remark, and both forms configure the same.
+fn assert_both_forms_load_and_agree(examples: &[String]) {
+    let container = Container::with_baton();
+    let load = |example: &str| {
+        let (cib, remarks) = container.load(example);
+        assert_eq!(remarks, Vec::<String>::new(), "{example}");
+        essentials(&cib)
+    };
+    for example in examples {
+        let crmsh = load(example);
+        let pcs = load(&example.replace(".crm", ".pcs"));
         assert!(crmsh.iter().any(|line| line.contains("primitive")), "{crmsh:#?}");
         let only_crmsh: Vec<_> = crmsh.difference(&pcs).collect();
         let only_pcs: Vec<_> = pcs.difference(&crmsh).collect();

@@ -6,8 +6,6 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
-mod support;
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -26,7 +24,7 @@ const FENCE_SCHEMA: &str = "/usr/share/cluster/relaxng/metadata.rng";
 fn metadata(name: &str) -> String {
     match name {
         "fence_baton" => {
-            called(support::BINARY, name)
+            called(support::binary(), name)
                 .arg("-o")
                 .arg("metadata")
                 .run_bare()

@@ -6,15 +6,13 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
-mod support;
-
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
 use support::cloud_api::{Address, Fake, digitalocean, token_file};
 use support::server::{Server, copy};
-use support::{BINARY, Ended, program, require_root, run, scratch, unique};
+use support::{Ended, program, require_root, run, scratch, unique};
 
 /// What ocf-tester remarks about actions that an agent may leave out. Anything else that it remarks is a failure.
 const NO_RELOAD: [&str; 1] = ["* Your agent does not support the reload action (optional)"];
@@ -32,7 +30,7 @@ const KNOWN_COMPLAINTS: [&str; 0] = [];
 /// nobody.
 fn install(directory: &Path) {
     let binary = directory.join("baton");
-    copy(BINARY.as_ref(), &binary);
+    copy(&support::binary(), &binary);
     for name in ["mysql", "floating-ip"] {
         std::os::unix::fs::symlink("baton", directory.join(name)).unwrap();
     }

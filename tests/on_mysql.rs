@@ -1,6 +1,6 @@
 //! Starting a MySQL server that has a history: plugins of its own, and persisted variables.
 //!
-//! Needs root and MySQL 8.0 or 8.4, which still ship the old semi-synchronous plugins: `tests/with-mysql 8.4 on_mysql`.
+//! Needs root and MySQL 8.0 or 8.4, which still ship the old semi-synchronous plugins. Uses 8.4 unless `tests/on` selects 8.0.
 
 #![allow(
     clippy::unwrap_used,
@@ -8,11 +8,9 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
-mod support;
-
 use std::process::{Command, Stdio};
 
-use support::family::is_mysql;
+use support::family::prefer_mysql;
 use support::server::{SOON, Server, shell};
 use support::{eventually, program, write};
 
@@ -21,7 +19,7 @@ const ACTIVE_PLUGINS: &str = "SELECT GROUP_CONCAT(PLUGIN_NAME ORDER BY PLUGIN_NA
 const NEEDED_PLUGINS: &str = "clone,rpl_semi_sync_replica,rpl_semi_sync_source";
 
 fn mysql_with(options: &str) -> Server {
-    assert!(is_mysql(), "this test needs MySQL: tests/with-mysql 8.4 on_mysql");
+    prefer_mysql("8.4");
     Server::with(options)
 }
 

@@ -306,7 +306,7 @@ mod tests {
             .run(Deadline::after(Duration::from_millis(50)))
             .unwrap_err();
         assert!(error.to_string().contains("did not finish within"), "{error}");
-        assert!(started.elapsed() < Duration::from_secs(5));
+        support::bench::at_most(started.elapsed(), Duration::from_secs(5));
     }
 
     #[test]
@@ -316,7 +316,7 @@ mod tests {
             .args(["-c", "sleep 5 & echo $!"])
             .run(soon())
             .unwrap();
-        assert!(started.elapsed() < Duration::from_secs(4));
+        support::bench::at_most(started.elapsed(), Duration::from_secs(4));
         let background = Process::find(output.stdout.trim().parse().unwrap()).unwrap();
         background.signal(Signal::SIGKILL).unwrap();
     }

@@ -4,8 +4,9 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::process::Command;
 
-use crate::support::server::copy;
-use crate::support::{BINARY, agent, called, eventually, link, require_root, scratch, write};
+use support::server::copy;
+use support::{agent, called, eventually, link, require_root, scratch, write};
+
 use crate::{AGENTS, Idle, NOBODY};
 
 #[test]
@@ -54,7 +55,7 @@ fn the_way_to_the_link_does_not_matter() {
 #[test]
 fn the_binary_takes_the_agents_name_as_first_argument() {
     for name in AGENTS {
-        let ended = called(BINARY, "/usr/sbin/baton")
+        let ended = called(support::binary(), "/usr/sbin/baton")
             .arg(name)
             .arg("meta-data")
             .run_bare()
@@ -65,11 +66,11 @@ fn the_binary_takes_the_agents_name_as_first_argument() {
 
 #[test]
 fn an_administrators_mistake_gets_the_usage_and_the_exit_code_for_not_known() {
-    let nothing = called(BINARY, "baton").run_bare().expect(3);
+    let nothing = called(support::binary(), "baton").run_bare().expect(3);
     assert!(nothing.stderr.contains("switchover"), "{}", nothing.stderr);
-    let word = called(BINARY, "baton").run("mysqld").expect(3);
+    let word = called(support::binary(), "baton").run("mysqld").expect(3);
     assert!(word.stderr.contains("'mysqld'"), "{}", word.stderr);
-    let similar = called(BINARY, "baton").run("switch-over").expect(3);
+    let similar = called(support::binary(), "baton").run("switch-over").expect(3);
     assert!(similar.stderr.contains("'switchover'"), "{}", similar.stderr);
     for ended in [nothing, word, similar] {
         assert!(
@@ -118,7 +119,7 @@ fn anybody_can_read_the_metadata_with_an_empty_environment() {
     for name in AGENTS {
         // The build directory may be closed to others.
         let binary = directory.path().join(name);
-        copy(BINARY.as_ref(), &binary);
+        copy(&support::binary(), &binary);
         let ended = called(&binary, &binary).by_user(NOBODY).run("meta-data").expect(0);
         assert_eq!(ended.stderr, "");
         assert!(ended.stdout.starts_with("<?xml") && ended.stdout.trim_end().ends_with("</resource-agent>"));

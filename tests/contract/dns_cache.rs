@@ -2,8 +2,8 @@
 
 use std::net::TcpListener;
 
-use crate::support::cloud_api::{CLOUDS, Fake, token_file};
-use crate::support::{BINARY, called, scratch, write};
+use support::cloud_api::{CLOUDS, Fake, token_file};
+use support::{binary, called, scratch, write};
 
 #[test]
 fn the_addresses_in_state_dir_replace_a_failed_lookup() {
@@ -14,7 +14,7 @@ fn the_addresses_in_state_dir_replace_a_failed_lookup() {
     std::fs::create_dir(&etc).unwrap();
     write(etc.join("nsswitch.conf"), "hosts: files\n", 0o644);
     write(etc.join("hosts"), "127.0.0.1 localhost\n", 0o644);
-    let fence = called(BINARY, "fence_baton")
+    let fence = called(binary(), "fence_baton")
         .env("PATH", "/usr/bin:/bin")
         .on_machine(machine.path())
         .arg(format!("--backend={}", cloud.name))

@@ -2,8 +2,9 @@
 
 use std::os::unix::fs::symlink;
 
+use support::{Call, agent, program, require_root, write};
+
 use crate::Idle;
-use crate::support::{Call, agent, program, require_root, write};
 
 /// Parameter, wrong value, what the sentence says is allowed.
 const WRONG: [(&str, &str, &str); 12] = [
@@ -161,7 +162,7 @@ fn a_password_file_that_others_can_read_is_refused_with_the_mode_it_should_have(
     require_root();
     let idle = Idle::new();
     std::fs::create_dir(idle.path("data")).unwrap();
-    crate::support::server::shell("chown", &["mysql:mysql", idle.path("data").to_str().unwrap()]);
+    support::server::shell("chown", &["mysql:mysql", idle.path("data").to_str().unwrap()]);
     let file = idle.path("password");
     for parameter in ["admin_password_file", "replication_password_file"] {
         for mode in [0o644, 0o640, 0o604] {

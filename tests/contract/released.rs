@@ -1,7 +1,8 @@
 //! Every released name still exists. The list is tests/fixtures/released.txt.
 
+use support::{agent, binary, called, scratch, write};
+
 use crate::Idle;
-use crate::support::{BINARY, agent, called, scratch, write};
 
 const FENCE: &str = "fence_baton";
 
@@ -37,7 +38,7 @@ fn exists(heading: &[&str], name: &str) -> bool {
         }
         ["values", program, parameter] => is_valid(program, parameter, name),
         ["flags", program, subcommand @ ..] => {
-            let mut call = called(BINARY, *program);
+            let mut call = called(binary(), *program);
             // Arguments are parsed in order, and --help keeps the command from running.
             for argument in subcommand.iter().chain(&[name, "--help"]) {
                 call = call.arg(*argument);
@@ -54,7 +55,7 @@ fn metadata(program: &str) -> String {
     } else {
         "meta-data"
     };
-    called(BINARY, program).run(action).expect(0).stdout
+    called(binary(), program).run(action).expect(0).stdout
 }
 
 /// The parameter's element in the metadata.

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::support::{Call, agent, write};
+use support::{Call, agent, write};
+
 use crate::{AGENTS, Idle};
 
 #[test]

@@ -1,6 +1,7 @@
 //! The backend aws against moto. The agent runs on the instance n1.
 
-use super::cloud_api::ec2::{Ec2, key_file};
+use support::cloud_api::ec2::{Ec2, key_file};
+
 use super::harness::{Ended, fence};
 
 fn ask(ec2: &Ec2, action: &str, plug: &str, more: &str) -> Ended {

@@ -3,9 +3,11 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
+use support::cloud_api::{self, CLOUDS, Effect, Fake, Machine, TOKEN, World, Wrong, token_file};
+use support::server::SOON;
+use support::{bench, eventually};
 use tempfile::TempDir;
 
-use super::cloud_api::{self, CLOUDS, Effect, Fake, Machine, TOKEN, World, Wrong, token_file};
 use super::harness::{Ended, fence};
 
 struct Cloud {
@@ -152,11 +154,9 @@ fn a_name_that_moves_while_it_is_switched_proves_nothing() {
         cloud.change(|world| world.latency = 1000);
         let ended = std::thread::scope(|scope| {
             let fencing = scope.spawn(|| cloud.ask("off", "db2", ""));
-            let since = std::time::Instant::now();
-            while cloud.fake.world().asked(cloud.words.off) == 0 {
-                assert!(since.elapsed() < Duration::from_secs(30), "no order came");
-                std::thread::sleep(Duration::from_millis(20));
-            }
+            eventually("the order", SOON, || {
+                (cloud.fake.world().asked(cloud.words.off) > 0).then_some(())
+            });
             cloud.change(|world| {
                 world.machines.get_mut(&102).unwrap().name = "old-db2".to_owned();
                 world.machines.insert(103, machine("db2", false));
@@ -280,7 +280,7 @@ fn who_is_being_switched_off_does_not_shoot_back() {
             "{}",
             ended.stderr
         );
-        assert!(ended.took < Duration::from_secs(10));
+        bench::at_most(ended.took, Duration::from_secs(10));
         assert!(cloud.is_on(102));
         assert_eq!(cloud.fake.world().asked(cloud.words.off), 0);
     }

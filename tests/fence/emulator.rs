@@ -1,10 +1,11 @@
 //! OpenStack's emulator of management boards, whose state follows an order seconds later.
 
-use std::net::TcpListener;
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
+use support::server::{SOON, free_port};
+use support::wait::until;
 use tempfile::TempDir;
 
 use super::harness::{Ended, fence};
@@ -37,7 +38,7 @@ pub(crate) struct Emulator {
 impl Emulator {
     pub(crate) fn start(more: &str) -> Emulator {
         let directory = tempfile::tempdir().unwrap();
-        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = free_port();
         let systems: Vec<String> = NODES
             .iter()
             .map(|uuid| {
@@ -77,12 +78,11 @@ impl Emulator {
     }
 
     fn wait(&self) {
-        let since = Instant::now();
-        while std::net::TcpStream::connect(("127.0.0.1", self.port)).is_err() {
-            let log = std::fs::read_to_string(self.directory.path().join("log")).unwrap_or_default();
-            assert!(since.elapsed() < Duration::from_secs(60), "{log}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        let log = |_| std::fs::read_to_string(self.directory.path().join("log")).unwrap_or_default();
+        until("the emulator's start", 2 * SOON, || {
+            TcpStream::connect(("127.0.0.1", self.port)).map_err(log)
+        })
+        .unwrap();
     }
 
     pub(crate) fn ask(&self, action: &str, plug: &str, more: &str) -> Ended {

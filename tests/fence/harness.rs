@@ -3,14 +3,13 @@
 //! Containers carry a name of their own and are removed at the end of each test, also of one that fails.
 
 use std::io::{Read, Write};
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use assert_cmd::Command;
+use support::wait::scaled;
 use tempfile::TempDir;
 
 const IMAGE: &str = "baton-fence-test:pause";
@@ -43,20 +42,15 @@ impl Ended {
 
 /// Runs the agent through a link, as Pacemaker does; also with its environment, which must not unbound anything.
 pub(crate) fn fence(arguments: &[&str], stdin: &str) -> Ended {
-    static LINK: OnceLock<(TempDir, PathBuf)> = OnceLock::new();
-    let (_, link) = LINK.get_or_init(|| {
-        let directory = tempfile::tempdir().unwrap();
-        let link = directory.path().join("fence_baton");
-        symlink(env!("CARGO_BIN_EXE_baton"), &link).unwrap();
-        (directory, link)
-    });
+    let directory = support::scratch();
+    let link = support::link(directory.path(), "fence_baton");
     let started = Instant::now();
     let output = Command::new(link)
         .args(arguments)
         .env_clear()
         .env("PCMK_service", "pacemaker-fenced")
         .write_stdin(stdin)
-        .timeout(Duration::from_secs(60))
+        .timeout(scaled(Duration::from_secs(60)))
         .output()
         .unwrap();
     Ended {
@@ -112,11 +106,8 @@ fn pause_program() -> Vec<u8> {
 }
 
 fn image() -> &'static str {
-    static MADE: OnceLock<()> = OnceLock::new();
-    MADE.get_or_init(|| {
-        if !docker(&["image", "ls", "--quiet", IMAGE], Vec::new()).is_empty() {
-            return;
-        }
+    let _lock = support::lock("fence-image");
+    if docker(&["image", "ls", "--quiet", IMAGE], Vec::new()).is_empty() {
         let directory = tempfile::tempdir().unwrap();
         let program = directory.path().join("pause");
         std::fs::write(&program, pause_program()).unwrap();
@@ -128,7 +119,7 @@ fn image() -> &'static str {
             .output()
             .unwrap();
         docker(&["import", "-", IMAGE], tar.stdout);
-    });
+    }
     IMAGE
 }
 
@@ -136,10 +127,8 @@ pub(crate) struct Container(pub(crate) String);
 
 impl Container {
     pub(crate) fn run(more: &[&str]) -> Container {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let number = COUNT.fetch_add(1, Ordering::Relaxed);
         // Made before it is started: a start that fails leaves a container behind.
-        let container = Container(format!("baton-fence-test-{}-{number}", std::process::id()));
+        let container = Container(support::unique("baton-fence-test"));
         let mut arguments = vec!["run", "--detach", "--network", "none", "--name", &container.0];
         arguments.extend(more);
         arguments.extend([image(), "/pause"]);

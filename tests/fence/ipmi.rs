@@ -4,8 +4,11 @@ use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use support::server::{SOON, free_port};
+use support::wait::scaled;
+use support::{bench, eventually};
 use tempfile::TempDir;
 
 use super::harness::{Ended, fence};
@@ -36,7 +39,7 @@ struct Board {
 impl Board {
     fn start() -> Board {
         let directory = tempfile::tempdir().unwrap();
-        let port = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = free_port();
         let path = |name: &str| directory.path().join(name).display().to_string();
         let configuration = format!(
             "name \"board\"\nset_working_mc 0x20\nstartlan 1\naddr 127.0.0.1 {port}\npriv_limit admin\n\
@@ -72,13 +75,9 @@ impl Board {
             port,
             process,
         };
-        let since = Instant::now();
-        while board.ask("status", "").code() != 0 {
-            assert!(
-                since.elapsed() < Duration::from_secs(30),
-                "the simulator does not answer"
-            );
-        }
+        eventually("an answer of the simulator", SOON, || {
+            (board.ask("status", "").code() == 0).then_some(())
+        });
         board
     }
 
@@ -128,7 +127,7 @@ fn a_node_is_switched_through_its_board() {
 fn relay_without_cipher_list(board: u16) -> u16 {
     const GET_CHANNEL_CIPHER_SUITES: u8 = 0x54;
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
-    socket.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
+    socket.set_read_timeout(Some(scaled(SOON))).unwrap();
     let port = socket.local_addr().unwrap().port();
     std::thread::spawn(move || {
         let (mut packet, mut client) = ([0; 1500], None);
@@ -196,7 +195,7 @@ fn who_may_not_switch_switches_nothing() {
         let ended = board.ask("off", &format!("power_timeout=2\n{more}"));
         assert_eq!(ended.code(), 1, "{more}");
         assert!(ended.stderr.contains(word), "{more}: {}", ended.stderr);
-        assert!(ended.took < Duration::from_secs(15), "{:?}", ended.took);
+        bench::at_most(ended.took, Duration::from_secs(15));
     }
     assert_eq!(board.orders(), "");
 }
@@ -216,6 +215,6 @@ fn a_board_that_says_nothing_or_nonsense_is_not_off() {
         let ended = board.ask(action, more);
         assert_eq!(ended.code(), 1, "{action}");
         assert!(ended.stderr.contains("timed out"), "{}", ended.stderr);
-        assert!(ended.took < Duration::from_secs(10), "{:?}", ended.took);
+        bench::at_most(ended.took, Duration::from_secs(10));
     }
 }

@@ -3,7 +3,10 @@
 use std::io::{Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use support::eventually;
+use support::server::SOON;
 
 use super::harness::{Container, Engine, action};
 
@@ -53,13 +56,7 @@ fn a_device_that_answers_late_proves_off_and_is_switched_on_again() {
     let options = format!("docker_socket={}\nshell_timeout=2s", engine.socket.display());
     let ended = action("reboot", &node.0, &options);
     assert_eq!((ended.code(), ended.stderr.as_str()), (0, ""), "nothing was too late");
-    let since = Instant::now();
-    while node.state() != "running" {
-        assert!(
-            since.elapsed() < Duration::from_secs(30),
-            "it was not switched on again"
-        );
-    }
+    eventually("the restart", SOON, || (node.state() == "running").then_some(()));
     assert_ne!(node.inspect("{{.State.StartedAt}}"), before);
     // A look, the order, two looks, the order to switch on: each once.
     let asked = asked.lock().unwrap();

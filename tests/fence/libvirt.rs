@@ -1,8 +1,10 @@
 //! The backend libvirt against libvirt's own test driver, in a daemon of its own, as it would be on a host.
 
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use support::server::SOON;
+use support::{bench, eventually};
 use tempfile::TempDir;
 
 use super::harness::{Ended, fence};
@@ -35,11 +37,9 @@ impl Host {
             daemon,
             keeper: None,
         };
-        let since = Instant::now();
-        while !host.virsh(&["list", "--all"]).1 {
-            assert!(since.elapsed() < Duration::from_secs(30), "libvirtd does not answer");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        eventually("an answer of libvirtd", SOON, || {
+            host.virsh(&["list", "--all"]).1.then_some(())
+        });
         let mut keeper = Command::new("virsh");
         keeper.args(["--quiet", "--connect", &host.uri()]).stdin(Stdio::piped());
         host.keeper = Some(keeper.stdout(Stdio::piped()).spawn().unwrap());
@@ -56,11 +56,9 @@ impl Host {
         std::fs::write(&file, xml).unwrap();
         let input = self.keeper.as_mut().unwrap().stdin.as_mut().unwrap();
         std::io::Write::write_all(input, format!("define {}\nstart {name}\n", file.display()).as_bytes()).unwrap();
-        let since = Instant::now();
-        while self.state(name) != "running" {
-            assert!(since.elapsed() < Duration::from_secs(30), "{name} is not defined");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        eventually(&format!("the start of {name}"), SOON, || {
+            (self.state(name) == "running").then_some(())
+        });
     }
 
     fn uri(&self) -> String {
@@ -198,5 +196,5 @@ fn a_host_that_is_gone_or_silent_proves_nothing() {
     let silent = ask_at(&uri, "off", "db1", "power_timeout=2\nlogin_timeout=1");
     assert_eq!(silent.code(), 1);
     assert!(silent.stderr.contains("timed out"), "{}", silent.stderr);
-    assert!(silent.took < Duration::from_secs(20), "{:?}", silent.took);
+    bench::at_most(silent.took, Duration::from_secs(20));
 }

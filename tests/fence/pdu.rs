@@ -1,11 +1,11 @@
 //! Plays power distribution units: net-snmp's agent, with a script for its outlets.
 
-use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
+use support::server::{SOON, free_port};
+use support::wait::until;
 use tempfile::TempDir;
 
 use super::harness::{Ended, fence};
@@ -98,7 +98,7 @@ impl Agent {
 
     fn start(more: impl Fn(&str) -> String) -> Agent {
         let directory = tempfile::tempdir().unwrap();
-        let port = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = free_port();
         let path = directory.path().to_str().unwrap();
         let configuration = format!(
             "agentAddress udp:127.0.0.1:{port}\nrwcommunity writer\nrocommunity reader\n\
@@ -134,16 +134,18 @@ impl Agent {
 
     /// It answers when it is ready, and until then it is quiet.
     fn wait(&self) {
-        let since = Instant::now();
         // On a busy machine, even a ready agent may need more than a second.
-        for seconds in 1.. {
+        let mut seconds = 0;
+        let answered = until("an answer of snmpd", SOON, || {
+            seconds += 1;
             let ended = self.ask("monitor", "", &format!("login_timeout={seconds}"));
             if ended.stderr.is_empty() || ended.stderr.contains("identifies itself as") {
-                return;
+                return Ok(());
             }
             let log = std::fs::read_to_string(self.directory.path().join("log")).unwrap_or_default();
-            assert!(since.elapsed() < Duration::from_secs(30), "{}{log}", ended.stderr);
-        }
+            Err(format!("{}{log}", ended.stderr))
+        });
+        answered.unwrap();
     }
 
     /// With version 2c, unless `more` has another configuration.

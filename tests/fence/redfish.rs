@@ -5,6 +5,8 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::time::Duration;
 
+use support::bench;
+
 use super::board::{Asked, Board, Reply, reply};
 use super::emulator::{Emulator, NODES, ask_at, certificate};
 use super::harness::Ended;
@@ -124,11 +126,7 @@ fn the_password_is_checked_and_comes_from_a_file_or_a_program() {
     ] {
         let ended = emulator.ask("off", NODES[0], &format!("username=admin\n{source}"));
         assert_eq!(ended.code(), 1, "{source}");
-        assert!(
-            ended.took < Duration::from_secs(10),
-            "a refusal is final: {:?}",
-            ended.took
-        );
+        bench::at_most(ended.took, Duration::from_secs(10));
     }
 }
 
@@ -145,7 +143,7 @@ fn off_at(board: &Board, more: &str) -> Ended {
     let more = format!("ssl=0\nusername=admin\npassword=s3cret\npower_timeout=3\nlogin_timeout=1\n{more}");
     let ended = ask_at(board.port, "off", "1", &more);
     assert!(!ended.stderr.contains("s3cret"), "{}", ended.stderr);
-    assert!(ended.took < Duration::from_secs(30), "{:?}", ended.took);
+    bench::at_most(ended.took, Duration::from_secs(30));
     ended
 }
 
@@ -227,7 +225,7 @@ fn a_board_that_never_answers_holds_nobody() {
         let ended = ask_at(port, action, "1", "ssl=0\npower_timeout=2\nlogin_timeout=1");
         assert_eq!(ended.code(), 1, "{action}");
         assert!(ended.stderr.contains("timed out"), "{}", ended.stderr);
-        assert!(ended.took < Duration::from_secs(20), "{:?}", ended.took);
+        bench::at_most(ended.took, Duration::from_secs(20));
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use support::bench;
+
 use super::pdu::{Agent, CYBER_POWER, RPDU, RPDU2, TRIPP_LITE, TRIPP_LITE_LX, V1, V2, V3};
 
 #[test]
@@ -46,7 +48,7 @@ fn every_version_is_understood() {
         let wrong = pdu.ask("off", "9", &access);
         assert_eq!(wrong.code(), 1, "{version}");
         assert!(wrong.stderr.contains("has no such outlet"), "{}", wrong.stderr);
-        assert!(wrong.took < Duration::from_secs(5), "{:?}", wrong.took);
+        bench::at_most(wrong.took, Duration::from_secs(5));
     }
 }
 
@@ -63,7 +65,7 @@ fn what_is_no_pdu_is_refused_in_every_version() {
                 "{}",
                 ended.stderr
             );
-            assert!(ended.took < Duration::from_secs(5), "{:?}", ended.took);
+            bench::at_most(ended.took, Duration::from_secs(5));
         }
     }
 }
@@ -110,7 +112,7 @@ fn silence_is_told_as_a_timeout() {
     let ended = pdu.ask("off", "1", &format!("{access}\npower_timeout=2\nlogin_timeout=1"));
     assert_eq!(ended.code(), 1);
     assert!(ended.stderr.contains("timed out"), "{}", ended.stderr);
-    assert!(ended.took < Duration::from_secs(20), "{:?}", ended.took);
+    bench::at_most(ended.took, Duration::from_secs(20));
 }
 
 #[test]

@@ -4,6 +4,8 @@ use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
+use support::wait::scaled;
+
 use super::harness::{Ended, fence};
 use super::pdu::{Agent, RPDU};
 
@@ -89,7 +91,7 @@ fn wrong_credentials_are_reported_without_their_value() {
 #[test]
 fn the_community_is_not_on_the_command_line_of_snmpget() {
     let device = UdpSocket::bind("127.0.0.1:0").unwrap();
-    device.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+    device.set_read_timeout(Some(scaled(Duration::from_secs(30)))).unwrap();
     let port = device.local_addr().unwrap().port();
     let options = format!("action=monitor\nbackend=snmp_pdu\nip=127.0.0.1\nipport={port}\ncommunity=my-secret\n");
     let agent = std::thread::spawn(move || fence(&[], &options));

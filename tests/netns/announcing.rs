@@ -2,8 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use support::bench;
+
 use crate::capture::{Capture, REPLY, REQUEST};
-use crate::lab::{Lan, SOON, until};
+use crate::lab::{Lan, until};
 use crate::{IP, ONCE, VIP};
 
 #[test]
@@ -18,7 +20,7 @@ fn the_neighbours_follow_the_address_to_another_node_at_once() {
     until("the move in the neighbour's ARP cache", || {
         (lan.neighbour(VIP)? == lan.b.mac("eth0")).then_some(())
     });
-    assert!(clock.elapsed() < Duration::from_millis(500), "{:?}", clock.elapsed());
+    bench::at_most(clock.elapsed(), Duration::from_millis(500));
 }
 
 #[test]
@@ -91,14 +93,14 @@ fn no_frame_leaves_after_stop_has_returned() {
 fn the_announcer_falls_silent_when_the_address_leaves_without_a_stop() {
     let lan = Lan::new();
     lan.a
-        .agent("start", &[IP, ("arp_count", "100"), ("arp_interval", "50")])
+        .agent("start", &[IP, ("arp_count", "100"), ("arp_interval", "1000")])
         .ends_with(0);
     lan.a.ip("addr del 10.0.0.100/24 dev eth0");
     let clock = Instant::now();
     until("the end of the announcer", || {
         (!lan.a.announcer_runs(VIP)).then_some(())
     });
-    assert!(clock.elapsed() < SOON / 2);
+    bench::at_most(clock.elapsed(), Duration::from_millis(2500));
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! `provider=aws` against moto, which listens in the node's namespace. The agent plays one instance after the other.
 
+use support::cloud_api::ec2::{ELASTIC_IP, Ec2, key_file};
+use support::scratch;
+
 use crate::RECURRING;
 use crate::lab::{Net, Run};
-use crate::support::cloud_api::ec2::{ELASTIC_IP, Ec2, key_file};
-use crate::support::scratch;
 
 const DEEP: (&str, &str) = ("OCF_CHECK_LEVEL", "10");
 const SECONDARY: &str = "10.1.0.100";

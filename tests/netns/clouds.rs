@@ -3,10 +3,12 @@
 
 use std::time::Duration;
 
+use support::bench;
+use support::cloud_api::{self, Effect, Wrong, digitalocean};
+
 use crate::RECURRING;
 use crate::droplet::{Droplet, each, every};
 use crate::lab::until;
-use crate::support::cloud_api::{self, Effect, Wrong, digitalocean};
 
 const DEEP: (&str, &str) = ("OCF_CHECK_LEVEL", "10");
 
@@ -223,7 +225,7 @@ fn what_does_not_pass_ends_the_start_at_once_and_leaves_nothing() {
             droplet.fake.world().fails(words, fault);
             let run = droplet.run("start", &[]);
             run.ends_with(code).because(why);
-            assert!(run.took < Duration::from_secs(10), "{:?}", run.took);
+            bench::at_most(run.took, Duration::from_secs(10));
             assert!(!run.stderr.contains(cloud_api::TOKEN));
             droplet.run("monitor", &[]).ends_with(7);
             assert!(droplet.net.copies(droplet.ip).is_empty());

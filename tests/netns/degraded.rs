@@ -1,10 +1,10 @@
 //! An address that serves, although not everybody knows where it is, or somebody else has it, too; and the parameters that
 //! say how neighbours are told.
 
-use std::time::Instant;
+use std::time::Duration;
 
 use crate::capture::{Capture, REQUEST};
-use crate::lab::{Lan, Net, SOON, until};
+use crate::lab::{Lan, Net, until};
 use crate::{IP, ONCE, RECURRING, VIP};
 
 #[test]
@@ -113,7 +113,7 @@ struct Named(String);
 
 impl Named {
     fn new() -> Named {
-        let name = crate::support::unique("baton-ns");
+        let name = support::unique("baton-ns");
         Net::new().ip(&format!("netns add {name}"));
         Named(name)
     }
@@ -153,9 +153,8 @@ fn an_address_can_live_in_a_namespace_with_a_name() {
     assert!(lan.a.copies(VIP).is_empty());
     lan.a.agent("monitor", &[IP, namespace, RECURRING]).ends_with(0);
     lan.a.agent("monitor", &[IP]).ends_with(7);
-    let clock = Instant::now();
-    lan.a.agent("stop", &[IP, namespace]).ends_with(0);
-    assert!(clock.elapsed() < SOON);
+    let stop = lan.a.agent("stop", &[IP, namespace]);
+    support::bench::at_most(stop.ends_with(0).took, Duration::from_secs(5));
     assert!(!inside("addr show dev eth0").contains(VIP));
 
     let gone = ("network_namespace", "baton-no-such-namespace");

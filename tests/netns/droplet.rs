@@ -2,11 +2,10 @@
 
 use std::net::TcpListener;
 
+use support::cloud_api::{self, Address, CLOUDS, Fake};
 use tempfile::TempDir;
 
 use crate::lab::{Net, Run};
-use crate::support;
-use crate::support::cloud_api::{self, Address, CLOUDS, Fake};
 
 /// A machine of a cloud, number 101, with one address that belongs to another machine.
 pub(crate) struct Droplet {

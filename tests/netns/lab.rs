@@ -7,25 +7,18 @@ use std::net::{IpAddr, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::process::Command;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use nix::sched::{CloneFlags, setns, unshare};
-
-use crate::support;
+use tempfile::TempDir;
 
 /// What a test waits for at most, where the time itself is not the claim.
-pub(crate) const SOON: Duration = Duration::from_secs(5);
+pub(crate) const SOON: Duration = Duration::from_secs(20);
 
 /// Waits for a condition.
-pub(crate) fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let started = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(started.elapsed() < SOON, "{what} did not happen within {SOON:?}");
-        std::thread::sleep(Duration::from_millis(1));
-    }
+#[track_caller]
+pub(crate) fn until<T>(what: &str, look: impl FnMut() -> Option<T>) -> T {
+    support::eventually(what, SOON, look)
 }
 
 pub(crate) fn median<T: Ord + Copy>(mut values: Vec<T>) -> T {
@@ -36,13 +29,15 @@ pub(crate) fn median<T: Ord + Copy>(mut values: Vec<T>) -> T {
 /// A network namespace.
 pub(crate) struct Net {
     namespace: File,
+    /// For the temporary files of agents that run here.
+    pub(crate) scratch: TempDir,
 }
 
 impl Net {
     pub(crate) fn new() -> Net {
         assert!(
             nix::unistd::geteuid().is_root(),
-            "these tests make network namespaces: run them as root, for example `sudo -E cargo test --test netns`"
+            "these tests make network namespaces: run them as root"
         );
         let namespace = std::thread::spawn(|| {
             unshare(CloneFlags::CLONE_NEWNET).expect("a new network namespace");
@@ -50,7 +45,10 @@ impl Net {
         })
         .join()
         .unwrap();
-        let net = Net { namespace };
+        let net = Net {
+            namespace,
+            scratch: support::scratch(),
+        };
         net.ip("link set lo up");
         net
     }

@@ -5,13 +5,14 @@ use std::io::{ErrorKind, Read};
 use std::net::{TcpListener, TcpStream};
 
 use nix::fcntl::{Flock, FlockArg};
+use support::wait::scaled;
 
 use super::lab::{Lan, SOON};
 use super::{IP, ONCE, VIP};
 
 /// A database client first waits for the server's greeting, so it sends nothing that would reveal a dead connection.
 fn assert_is_reset(client: &mut TcpStream) {
-    client.set_read_timeout(Some(SOON)).unwrap();
+    client.set_read_timeout(Some(scaled(SOON))).unwrap();
     let kind = client.read(&mut [0; 1]).unwrap_err().kind();
     assert!(
         matches!(kind, ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted),

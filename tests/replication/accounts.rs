@@ -1,12 +1,12 @@
 //! Agents and replicas as accounts with exactly the privileges that docs/manual-setup.md lists.
 
 use mysql::prelude::Queryable;
+use support::check;
+use support::family::family;
+use support::server::Server;
 
 use crate::broken::write_unlogged;
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::check;
-use crate::support::family::family;
-use crate::support::server::Server;
 
 #[test]
 fn what_an_agent_with_the_documented_privileges_does_and_sees() {

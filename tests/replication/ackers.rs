@@ -2,10 +2,10 @@
 
 use mysql::prelude::Queryable;
 use nix::sys::signal::Signal;
+use support::server::SOON;
+use support::{check, eventually};
 
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::server::SOON;
-use crate::support::{check, eventually};
 
 /// The list as it is in the cluster, without the baseline.
 pub(crate) fn listed(lab: &Lab) -> (Vec<String>, u64) {

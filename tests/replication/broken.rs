@@ -1,10 +1,10 @@
 //! Replication that stops by itself: reported, never repaired by a restart, never promoted over.
 
 use mysql::prelude::Queryable;
+use support::check;
+use support::family::family;
 
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::check;
-use crate::support::family::family;
 
 /// Changes this node alone, as its administrator.
 pub(crate) fn write_unlogged(lab: &Lab, node: usize, statement: &str) {

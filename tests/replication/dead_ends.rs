@@ -2,13 +2,13 @@
 
 use mysql::prelude::Queryable;
 use nix::fcntl::{Flock, FlockArg};
+use support::family::family;
+use support::server::SOON;
+use support::{check, eventually};
 
 use crate::broken::{stop_at_row, write_logged, write_unlogged};
 use crate::lab::{Lab, N1, N2, N3};
 use crate::sql::{either, is_mariadb};
-use crate::support::family::family;
-use crate::support::server::SOON;
-use crate::support::{check, eventually};
 
 /// The output, without its line breaks.
 #[track_caller]

@@ -1,11 +1,11 @@
 //! A former primary with a transaction that its successor does not have.
 
 use mysql::prelude::Queryable;
+use support::check;
+use support::server::Server;
 
 use crate::broken::write_logged;
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::check;
-use crate::support::server::Server;
 
 /// n1 committed a row that nobody received, was demoted in order, and is away; n2 is primary and has written.
 fn with_extra() -> Lab {

@@ -1,12 +1,12 @@
 //! Scheduled events through switchovers and a failover.
 
 use mysql::prelude::Queryable;
+use support::eventually;
+use support::family::family;
+use support::server::{SOON, Server};
 
 use crate::lab::{Lab, N1, N2};
 use crate::sql::either;
-use crate::support::eventually;
-use crate::support::family::family;
-use crate::support::server::{SOON, Server};
 
 /// Everything that must be the same on the next primary.
 const DEFINITIONS: &str = "SELECT CONCAT_WS(' | ', EVENT_NAME, STATUS, DEFINER, SQL_MODE, TIME_ZONE, EXECUTE_AT, \

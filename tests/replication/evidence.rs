@@ -1,9 +1,10 @@
 //! What vanishes from a server's history is noticed, and the node stops counting as proof.
 
+use support::eventually;
+use support::server::SOON;
+
 use crate::lab::{Lab, N1, N2};
 use crate::sql::{either, is_mariadb};
-use crate::support::eventually;
-use crate::support::server::SOON;
 
 #[test]
 fn a_relay_log_that_is_reset_during_a_failover_proves_nothing() {

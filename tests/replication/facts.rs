@@ -1,11 +1,11 @@
 //! What servers do by themselves, whatever the agent does: the simulated server of tests/simulator does the same.
 
 use nix::sys::signal::Signal;
+use support::family::family;
+use support::server::SOON;
+use support::{check, eventually};
 
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::family::family;
-use crate::support::server::SOON;
-use crate::support::{check, eventually};
 
 #[test]
 fn what_servers_do_with_and_without_acknowledgements() {

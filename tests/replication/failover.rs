@@ -4,12 +4,13 @@ use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
 use mysql::prelude::Queryable;
+use support::bench;
+use support::eventually;
+use support::family::family;
+use support::server::SOON;
 
 use crate::lab::{Lab, N1, N2, N3};
 use crate::load::Load;
-use crate::support::eventually;
-use crate::support::family::family;
-use crate::support::server::SOON;
 
 #[test]
 fn a_primary_killed_under_load_loses_no_confirmed_row_and_comes_back() {
@@ -171,10 +172,10 @@ fn a_source_whose_host_is_gone_holds_up_neither_a_promotion_nor_the_others() {
     let transition = lab.transition().demote(N1).stop(&[N1]).promote(N2).close();
     let ended = transition.report_positions().try_promote().expect(0);
     let sooner = Duration::from_secs(20);
-    assert!(ended.took < sooner, "{ended:?}");
+    bench::at_most(ended.took, sooner);
     let began = Instant::now();
     transition.notify(N3, "post", "promote");
-    assert!(began.elapsed() < sooner, "{:?}", began.elapsed());
+    bench::at_most(began.elapsed(), sooner);
     lab.await_follows(N3, N2);
 }
 

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
+use support::{check, scratch, write};
 use tempfile::TempDir;
 
 use crate::lab::{Lab, N1, N2, NAMES};
-use crate::support::{check, scratch, write};
 
 /// Logs its variables, and fails if there is a file named after the event and the node.
 const HOOK: &str = r#"#!/bin/sh

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::thread::JoinHandle;
 
 use mysql::prelude::Queryable;
+use support::family::family;
+use support::server::{SOON, Server};
+use support::wait::scaled;
+use support::{Call, Ended, eventually, scratch, unique, write};
 use tempfile::TempDir;
 
 use crate::relay::{Relay, ways};
-use crate::support::family::family;
-use crate::support::server::{SOON, Server};
-use crate::support::{Call, Ended, eventually, scratch, unique, write};
 
 pub(crate) const N1: usize = 0;
 pub(crate) const N2: usize = 1;
@@ -373,7 +374,7 @@ impl Lab {
         let position = self.server(nodes[0]).position();
         let rows = self.rows(nodes[0]);
         // The binary log has a transaction before its rows are visible; the replica's position has it after that.
-        let wait = format!("SELECT {}('{position}', {})", family().wait, SOON.as_secs() / 2);
+        let wait = format!("SELECT {}('{position}', {})", family().wait, scaled(SOON).as_secs() / 2);
         for node in &nodes[1..] {
             assert_eq!(self.server(*node).ask(&wait), "0", "{position} on {}", NAMES[*node]);
             assert_eq!(self.rows(*node), rows, "{} and {}", NAMES[*node], NAMES[nodes[0]]);

@@ -8,8 +8,8 @@ use std::thread::JoinHandle;
 use mysql::Conn;
 use mysql::prelude::Queryable;
 
-use crate::support::eventually;
-use crate::support::server::{SOON, Server};
+use support::eventually;
+use support::server::{SOON, Server};
 
 const FIRST: u64 = 1_000_000;
 

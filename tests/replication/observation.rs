@@ -6,12 +6,12 @@ use std::process::{Child, Command, Stdio};
 
 use mysql::prelude::Queryable;
 use serde_json::Value;
+use support::server::{SOON, Server};
+use support::{check, eventually, program};
 
 use crate::broken::{stop_at_row, write_unlogged};
 use crate::lab::{Lab, N1, N2, N3};
 use crate::sql::{either, is_mariadb};
-use crate::support::server::{SOON, Server};
-use crate::support::{check, eventually, program};
 
 /// Readings that do not come from the server, or that are fixed for its family.
 const CONSTANT: &str = "/disk /outdated /skips_own_transactions";

@@ -1,9 +1,10 @@
 //! A cluster of two, where a failover depends on one replica alone.
 
+use support::family::family;
+use support::server::{SOON, Server};
+use support::{Ended, eventually};
+
 use crate::lab::{Lab, N1, N2};
-use crate::support::family::family;
-use crate::support::server::{SOON, Server};
-use crate::support::{Ended, eventually};
 
 impl Lab {
     /// n1 is primary, n2 acknowledges, both have rows 1 to 5, and both agents have sampled that.

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use mysql::prelude::Queryable;
 use serde_json::Value;
+use support::family::family;
+use support::server::SOON;
+use support::{check, eventually};
 
 use crate::broken::{as_administrator, write_unlogged};
 use crate::lab::{ADDRESSES, Lab, N1, N2, N3};
 use crate::sql::either;
-use crate::support::family::family;
-use crate::support::server::SOON;
-use crate::support::{check, eventually};
 
 #[test]
 fn parallel_workers() {

@@ -4,9 +4,10 @@
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
+use support::Ended;
+
 use crate::lab::{Lab, N1, N2};
 use crate::sql::is_mariadb;
-use crate::support::Ended;
 
 /// What a power failure may leave of the newest relay log file, which has this length.
 type Damage = fn(&File, u64);

@@ -4,10 +4,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use mysql::prelude::Queryable;
+use support::bench;
+use support::eventually;
+use support::server::SOON;
 
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::eventually;
-use crate::support::server::SOON;
 
 fn has_tail(lab: &Lab) -> bool {
     let rows = lab.rows(N2);
@@ -78,7 +79,7 @@ fn half_a_transaction_in_the_relay_log_does_not_hold_up_who_follows_the_successo
     let began = Instant::now();
     lab.transition().demote(N1).stop(&[N1]).promote(N3).carry_out();
     lab.await_follows(N2, N3);
-    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
+    bench::at_most(began.elapsed(), Duration::from_secs(20));
     lab.write(N3, 10);
     lab.same_rows(&[N3, N2]);
 }
@@ -93,7 +94,7 @@ fn half_a_transaction_does_not_hold_up_a_server_that_was_restarted() {
     let began = Instant::now();
     lab.transition().promote(N3).carry_out();
     lab.await_follows(N2, N3);
-    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
+    bench::at_most(began.elapsed(), Duration::from_secs(20));
     lab.write(N3, 10);
     lab.same_rows(&[N3, N2]);
 }

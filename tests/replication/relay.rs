@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use nix::sys::socket::{Backlog, listen};
 
-use crate::support::eventually;
-use crate::support::server::SOON;
+use support::eventually;
+use support::server::{SOON, free_port};
 
 /// None once it is cut.
 type Streams = Arc<Mutex<Option<Vec<TcpStream>>>>;
@@ -98,14 +98,13 @@ fn carry(streams: &Streams, near: TcpStream, target: (&str, u16)) {
 /// A port that is free on all addresses, and two ways to the first of them.
 pub(crate) fn ways(addresses: &[&'static str; 3]) -> (u16, [Relay; 2]) {
     loop {
-        let first = TcpListener::bind((addresses[0], 0)).unwrap();
-        let port = first.local_addr().unwrap().port();
-        let others: Result<Vec<TcpListener>, _> = addresses[1..]
+        let port = free_port();
+        let servers: Result<Vec<TcpListener>, _> = addresses
             .iter()
             .map(|address| TcpListener::bind((*address, port)))
             .collect();
         let relays = ["127.0.0.5", "127.0.0.6"].map(|address| Relay::new(address, addresses[0], port));
-        if let (Ok(_), [Some(one), Some(two)]) = (others, relays) {
+        if let (Ok(_), [Some(one), Some(two)]) = (servers, relays) {
             return (port, [one, two]);
         }
     }

@@ -3,12 +3,12 @@
 use std::os::unix::fs::PermissionsExt;
 
 use mysql::prelude::Queryable;
+use support::family::family;
+use support::{Ended, check};
 
 use crate::broken::{stop_at_row, write_logged, write_unlogged};
 use crate::lab::{Lab, N1, N2, N3, NAMES};
 use crate::load::Load;
-use crate::support::family::family;
-use crate::support::{Ended, check};
 
 #[test]
 fn rows_in_the_way_are_replaced() {

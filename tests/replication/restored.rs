@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
+use support::server::copy;
+
 use crate::ackers::await_list;
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::server::copy;
 
 /// A copy of the data of a stopped server.
 pub(crate) struct Backup<'a> {

@@ -1,10 +1,11 @@
 //! What servers do about a row that stands in the way of the applier, and why `baton repair` removes exactly that one,
 //! unlogged: every other way changes more, or leaves the row wrong and says nothing.
 
+use support::check;
+use support::family::family;
+
 use crate::broken::{stop_at_row, write_logged, write_unlogged};
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::check;
-use crate::support::family::family;
 
 #[test]
 fn ways_past_a_row_that_stops_the_applier() {

@@ -1,11 +1,11 @@
 //! Which replicas send semi-sync ACKs, as the servers report it.
 
 use mysql::prelude::Queryable;
+use support::eventually;
+use support::family::family;
+use support::server::SOON;
 
 use crate::lab::{Lab, N1, N2, N3, NAMES};
-use crate::support::eventually;
-use crate::support::family::family;
-use crate::support::server::SOON;
 
 impl Lab {
     fn status_variable(&self, node: usize, name: &str) -> String {

@@ -1,9 +1,9 @@
 //! SQL as an administrator types it, on whichever server is installed.
 
 use mysql::prelude::Queryable;
+use support::family::family;
 
 use crate::lab::Lab;
-use crate::support::family::family;
 
 pub(crate) fn is_mariadb() -> bool {
     family().program == "mariadbd"

@@ -73,9 +73,8 @@ fn disturb(lab: &Lab, statements: &str, node: usize, backlog: Backlog) -> BTreeS
     let began = Instant::now();
     for id in 11..=13 {
         let commit = lab.begin_write(N1, id);
-        while !commit.is_finished() && began.elapsed() < COMMIT {
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        let finished = || commit.is_finished().then_some(()).ok_or_else(String::new);
+        let _ = support::wait::until("the commit", COMMIT.saturating_sub(began.elapsed()), finished);
         commits.push((id, commit));
     }
     // These leave no trace after a crash, so they need one monitor: see docs/guarantees.md.
@@ -132,7 +131,7 @@ fn routine_statements_cost_neither_rows_nor_the_failover() {
 
 /// `ONLY=text` selects the lines that contain the text.
 #[test]
-#[ignore = "a hundred failovers: make test-more"]
+#[ignore = "a hundred failovers: make release-check"]
 fn disruptive_statements_end_in_all_rows_or_a_refusal() {
     let only = std::env::var("ONLY").unwrap_or_default();
     let mut failed = Vec::new();

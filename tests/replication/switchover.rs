@@ -1,10 +1,10 @@
 //! Promotions in order: the first one, and one that hands over from a primary that is well.
 
 use mysql::prelude::Queryable;
+use support::check;
 
 use crate::lab::{Lab, N1, N2, N3};
 use crate::load::Load;
-use crate::support::check;
 
 #[test]
 fn a_first_promotion_and_a_switchover() {

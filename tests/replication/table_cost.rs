@@ -4,9 +4,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use mysql::prelude::Queryable;
+use support::family::family;
 
 use crate::lab::{Lab, N1, N2};
-use crate::support::family::family;
 
 /// Many schemas also make the data directory itself large.
 const TABLES_PER_SCHEMA: usize = 13;

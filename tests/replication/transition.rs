@@ -1,7 +1,8 @@
 //! One transition as Pacemaker carries it out: every action and notification is told the state before it and the plan.
 
+use support::{Call, Ended};
+
 use crate::lab::{Lab, N1, N2, N3, NAMES};
-use crate::support::{Call, Ended};
 
 pub(crate) struct Transition<'a> {
     lab: &'a Lab,

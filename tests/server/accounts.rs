@@ -2,9 +2,9 @@
 
 use mysql::prelude::Queryable;
 
-use crate::support::family::family;
-use crate::support::server::Server;
-use crate::support::write;
+use support::family::family;
+use support::server::Server;
+use support::write;
 
 /// Events run on a primary that wants them, and nowhere else: they write with the privileges of their definer, whatever
 /// read_only says.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use mysql::prelude::Queryable;
 
-use crate::support::check;
-use crate::support::server::{Server, shell};
+use support::check;
+use support::server::{Server, shell};
 
 #[test]
 fn what_the_only_instance_says_from_its_start_to_its_end() {
@@ -176,8 +176,11 @@ fn committing(server: &Server) -> std::thread::JoinHandle<mysql::Result<()>> {
 fn demotion_ends_a_commit_that_waits_and_never_confirms_it(server: &Server) {
     let pid = server.pid();
     let commit = committing(server);
-    let ended = server.promotable().run("demote").expect(0);
-    assert!(ended.took.as_millis() < 3000, "{ended:?}");
+    server
+        .promotable()
+        .run("demote")
+        .expect(0)
+        .within(Duration::from_secs(3));
     assert!(
         commit.join().unwrap().is_err(),
         "the client was told OK although no replica has it"

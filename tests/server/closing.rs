@@ -5,9 +5,9 @@ use std::time::Duration;
 use mysql::Conn;
 use mysql::prelude::Queryable;
 
-use crate::support::family::family;
-use crate::support::server::{SOON, Server};
-use crate::support::{check, eventually};
+use support::family::family;
+use support::server::{SOON, Server};
+use support::{check, eventually};
 
 const BOUND: Duration = Duration::from_secs(9);
 

@@ -3,8 +3,8 @@
 use std::process::Command;
 use std::time::Duration;
 
-use crate::support::Ended;
-use crate::support::server::{Server, copy};
+use support::Ended;
+use support::server::{Server, copy};
 
 const RUNS: usize = 20;
 

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use mysql::prelude::Queryable;
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, UnixAddr, connect, socket};
+use support::family::family;
+use support::server::{SOON, Server, copy, shell, state};
+use support::{check, eventually, write};
 
 use crate::mount::Mount;
-use crate::support::family::family;
-use crate::support::server::{SOON, Server, copy, shell, state};
-use crate::support::{check, eventually, write};
 
 /// What an action may take beyond its own bound, on a machine that tests share.
 const SLACK: Duration = Duration::from_millis(1500);

@@ -7,8 +7,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 
-use crate::support::server::{SOON, Server, state};
-use crate::support::{Call, check, eventually, scratch, write};
+use support::server::{SOON, Server, state};
+use support::{Call, check, eventually, scratch, write};
 
 const OTHER_HOOKS: [&str; 3] = ["post_promote_hook", "pre_demote_hook", "post_demote_hook"];
 

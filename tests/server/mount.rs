@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::support::server::shell;
+use support::server::shell;
 
 /// What is mounted here goes with the test.
 pub(crate) struct Mount(PathBuf);

@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use crate::support::check;
-use crate::support::server::Server;
+use support::check;
+use support::server::Server;
 
 #[test]
 fn cases_of_a_server_that_can_run() {

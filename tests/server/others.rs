@@ -3,9 +3,9 @@
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use crate::support::family::family;
-use crate::support::server::{SOON, Server};
-use crate::support::{eventually, program};
+use support::family::family;
+use support::server::{SOON, Server};
+use support::{eventually, program};
 
 /// As `systemctl restart` does on a node where the cluster has started the server again already: the second one waits for the
 /// data, for more than a minute.

@@ -1,7 +1,7 @@
 //! The node attribute for the location rules of a reader address.
 
-use crate::support::server::Server;
-use crate::support::write;
+use support::server::Server;
+use support::write;
 
 const RULE: &str = r#"<cib><configuration><constraints><rsc_location id="readers" rsc="reader-ip">
     <rule score="-INFINITY"><expression attribute="readable" operation="ne" value="1"/></rule>

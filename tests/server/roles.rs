@@ -1,8 +1,8 @@
 //! The role cases of PAF's test for ocft, for a server on its own: each action is repeated without harm.
 
-use crate::support::check;
-use crate::support::family::family;
-use crate::support::server::Server;
+use support::check;
+use support::family::family;
+use support::server::Server;
 
 #[test]
 fn roles_of_a_server_on_its_own() {

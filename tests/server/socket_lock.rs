@@ -4,7 +4,7 @@ use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
-use crate::support::server::Server;
+use support::server::Server;
 
 #[test]
 fn a_stale_socket_lock_does_not_prevent_a_start() {

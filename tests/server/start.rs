@@ -5,11 +5,11 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use mysql::prelude::Queryable;
+use support::family::family;
+use support::server::{SOON, Server, copy, shell};
+use support::{eventually, program, write};
 
 use crate::mount::Mount;
-use crate::support::family::family;
-use crate::support::server::{SOON, Server, copy, shell};
-use crate::support::{eventually, program, write};
 
 /// Moves a directory's content to a file system that has no room left.
 fn full(directory: PathBuf) -> Mount {

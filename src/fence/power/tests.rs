@@ -141,7 +141,7 @@ fn plugs(names: &[&str]) -> Vec<String> {
 fn off_fails(fake: &mut Fake) -> String {
     let started = Instant::now();
     let error = off(fake, &plugs(&["a"]), &limits()).unwrap_err();
-    assert!(started.elapsed() < Duration::from_millis(1000), "bounded");
+    support::bench::at_most(started.elapsed(), Duration::from_secs(1));
     error.to_string()
 }
 
@@ -254,7 +254,7 @@ fn a_device_that_does_not_switch_on_holds_up_no_reboot() {
     };
     let since = Instant::now();
     assert_eq!(reboot(&mut fake, &plugs(&["a", "b"]), &limits).unwrap().len(), 2);
-    assert!(since.elapsed() < Duration::from_secs(20), "{:?}", since.elapsed());
+    support::bench::at_most(since.elapsed(), Duration::from_secs(20));
 }
 
 /// Nobody else would order it: the node would stay off.
@@ -286,7 +286,7 @@ fn a_wrong_name_among_several_switches_nothing_and_ends_at_once() {
     let error = off(&mut fake, &plugs(&["a", "typo"]), &limits()).unwrap_err();
     assert!(is_final(&error), "{error}");
     assert_eq!(fake.told(), "");
-    assert!(started.elapsed() < limits().power);
+    support::bench::at_most(started.elapsed(), limits().power);
 }
 
 #[test]

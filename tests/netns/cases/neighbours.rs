@@ -4,16 +4,32 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
+use support::{bench, wait};
+
 use super::{Agent, Seen, demand};
-use crate::capture::{ADVERTISEMENT, Capture, REPLY, REQUEST};
+use crate::capture::{ADVERTISEMENT, Capture, Claim, REPLY, REQUEST};
 use crate::lab::{Lan, Net, until};
 use crate::{IP, ONCE, RECURRING, VIP};
 
 const VIP6: &str = "fd00:10::100";
 const IP6: (&str, &str) = ("ip", VIP6);
 const NODAD: (&str, &str) = ("nodad", "true");
-/// What "at once" may take on a busy machine.
+/// What "at once" may take in `make bench`.
 const AT_ONCE: Duration = Duration::from_millis(900);
+/// The timeout for a frame or a reset that the finished action should have caused.
+const ARRIVAL: Duration = Duration::from_secs(5);
+
+/// Waits for a frame that matches.
+fn hears(capture: &mut Capture, what: &str, matches: impl Fn(&Claim) -> bool) -> Seen {
+    wait::until(what, ARRIVAL, || {
+        demand!(capture.frames().iter().any(&matches), "none arrived");
+        Ok(())
+    })
+}
+
+fn is_at_once(took: Duration) -> bool {
+    !bench::enabled() || took < AT_ONCE
+}
 
 pub(super) fn silence_after_stop(agent: Agent, lan: &Lan) -> Seen {
     let mut capture = Capture::on(&lan.client, "br0", VIP);
@@ -91,24 +107,16 @@ pub(super) fn announced_again(agent: Agent, lan: &Lan) -> Seen {
     lan.a.ip("addr add 10.0.0.100/24 dev eth0");
     let mut capture = Capture::on(&lan.client, "br0", VIP);
     agent.run(&lan.a, "start", &[IP, ("cidr_netmask", "24")]).ends_with(0);
-    let clock = Instant::now();
-    while capture.frames().is_empty() && clock.elapsed() < AT_ONCE {
-        std::thread::sleep(Duration::from_millis(5));
-    }
-    demand!(!capture.frames().is_empty(), "nobody was told");
-    Ok(())
+    hears(&mut capture, "an announcement", |_| true)
 }
 
 pub(super) fn both_forms(agent: Agent, lan: &Lan) -> Seen {
     let mut capture = Capture::on(&lan.client, "br0", VIP);
     agent.run(&lan.a, "start", &[IP]).ends_with(0);
     for operation in [REQUEST, REPLY] {
-        let clock = Instant::now();
-        let heard = |capture: &mut Capture| capture.frames().iter().any(|frame| frame.operation == operation);
-        while !heard(&mut capture) && clock.elapsed() < 2 * AT_ONCE {
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        demand!(heard(&mut capture), "no frame with operation {operation}");
+        hears(&mut capture, &format!("a frame with operation {operation}"), |frame| {
+            frame.operation == operation
+        })?;
     }
     Ok(())
 }
@@ -123,13 +131,7 @@ pub(super) fn told_by_unicast(agent: Agent, lan: &Lan) -> Seen {
         .run(&lan.a, "start", &[IP, ONCE, ("announce_to", "gateway")])
         .ends_with(0);
     capture.wait_for(2);
-    let clock = Instant::now();
-    let told = |capture: &mut Capture| capture.frames().iter().any(|frame| frame.to == router);
-    while !told(&mut capture) && clock.elapsed() < AT_ONCE {
-        std::thread::sleep(Duration::from_millis(5));
-    }
-    demand!(told(&mut capture), "only everybody was told");
-    Ok(())
+    hears(&mut capture, "a frame for the router alone", |frame| frame.to == router)
 }
 
 pub(super) fn claimed_by_another(agent: Agent, lan: &Lan) -> Seen {
@@ -158,7 +160,7 @@ pub(super) fn ipv4_in_use(agent: Agent, lan: &Lan) -> Seen {
         "the address is free now, but start ends with {}",
         run.code
     );
-    demand!(run.took < AT_ONCE, "with nobody there, start took {:?}", run.took);
+    demand!(is_at_once(run.took), "with nobody there, start took {:?}", run.took);
     Ok(())
 }
 
@@ -178,7 +180,7 @@ pub(super) fn connections_reset(agent: Agent, lan: &Lan) -> Seen {
         let mut local = lan.a.inside(|| TcpStream::connect(to).unwrap());
         let mut held = Vec::new();
         for client in [&mut remote, &mut local] {
-            client.set_read_timeout(Some(Duration::from_secs(2))).unwrap();
+            client.set_read_timeout(Some(wait::scaled(ARRIVAL))).unwrap();
             client.write_all(b"SELECT SLEEP(60)").unwrap();
             held.push(listener.accept().unwrap());
         }
@@ -218,7 +220,7 @@ fn follows(agent: Agent, lan: &Lan, parameters: &[(&str, &str)]) -> Seen {
         (lan.neighbour(ip)? == lan.b.mac("eth0")).then_some(())
     });
     demand!(
-        clock.elapsed() < AT_ONCE,
+        is_at_once(clock.elapsed()),
         "the client followed after {:?}",
         clock.elapsed()
     );

@@ -1,9 +1,10 @@
 //! Replicas that stop, keep silent and come back, and what that means for a primary and for its successor.
 
+use support::server::SOON;
+use support::{check, eventually};
+
 use crate::ackers::{await_list, listed, of};
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::server::SOON;
-use crate::support::{check, eventually};
 
 #[test]
 fn a_primary_whose_replicas_go_and_come_back() {

@@ -3,9 +3,10 @@
 use std::net::UdpSocket;
 use std::time::Duration;
 
+use support::server::Server;
+use support::{check, write};
+
 use crate::lab::{ADDRESSES, Lab, N1, N2, N3};
-use crate::support::server::Server;
-use crate::support::{check, write};
 
 #[test]
 fn what_keeps_a_replica_from_connecting_is_named_and_holds_up_nothing_else() {

@@ -1,10 +1,10 @@
 //! Elections in which somebody cannot say what it holds, did not hear, or still serves.
 
 use nix::sys::signal::Signal;
+use support::server::{SOON, Server};
+use support::{check, eventually};
 
 use crate::lab::{Lab, N1, N2, N3};
-use crate::support::server::{SOON, Server};
-use crate::support::{check, eventually};
 
 #[test]
 fn a_survivor_that_does_not_answer_keeps_the_others_from_being_promoted() {

@@ -60,5 +60,5 @@ fn an_election_of_five_nodes_with_ten_thousand_intervals_is_quick() {
     assert!(matches!(&step, Promotion::Open(proof) if proof.proven), "{step:?}");
     println!("comparison of five nodes with 10,000 intervals each: {took:?}");
     let bound = if cfg!(debug_assertions) { 2000 } else { 100 };
-    assert!(took < Duration::from_millis(bound), "{took:?}");
+    support::bench::at_most(took, Duration::from_millis(bound));
 }

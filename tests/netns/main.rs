@@ -1,0 +1,32 @@
+//! ocf:baton:floating-ip on real network stacks: what its neighbours, its clients and the administrator see.
+//!
+//! Each test has its own namespaces and drives the built program. Needs root, iproute2 and util-linux.
+
+#![expect(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::disallowed_methods,
+    clippy::print_stdout,
+    reason = "a test may panic, start programs, wait, and print what it measured"
+)]
+
+mod announcing;
+mod aws;
+mod capture;
+mod cases;
+mod clouds;
+mod cost;
+mod degraded;
+mod droplet;
+mod ipv6;
+mod lab;
+mod links;
+mod local_client;
+mod presence;
+
+const VIP: &str = "10.0.0.100";
+const IP: (&str, &str) = ("ip", VIP);
+/// Marks a recurring monitor; without it, Pacemaker probes.
+const RECURRING: (&str, &str) = ("CRM_meta_interval", "1000");
+/// No repetitions in the background.
+const ONCE: (&str, &str) = ("arp_count", "1");

@@ -1,0 +1,68 @@
+//! Deleting a GTID domain restarts its sequence numbers, while the binary log files continue as usual.
+
+use mysql::prelude::Queryable;
+use support::eventually;
+use support::server::SOON;
+
+use crate::lab::{Lab, N1, N2, N3};
+
+/// Deletes the domain, commits a row under a GTID that the replica already has, and loses the primary before its next monitor.
+fn reuse_a_gtid_and_lose_the_primary(lab: &Lab) {
+    let mut root = lab.server(N1).root();
+    root.query_drop("FLUSH BINARY LOGS").unwrap();
+    // The old file is kept until InnoDB has made a checkpoint and the replica has read it.
+    eventually("the deletion of the domain", SOON, || {
+        root.query_drop("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+            .unwrap();
+        root.query_drop("FLUSH BINARY LOGS DELETE_DOMAIN_ID=(0)").ok()
+    });
+    lab.write(N1, 99);
+    assert_eq!(lab.server(N1).position(), "0-11-1");
+    lab.power_off_primary();
+}
+
+fn only_an_accepted_loss_promotes_the_replica(lab: &Lab) {
+    lab.promote_replica().expect(1).says(&["went back", "rebuild"]);
+    lab.accept_loss();
+    assert!(!lab.is_proven());
+}
+
+#[test]
+fn a_replica_that_received_a_reused_gtid_proves_nothing() {
+    let lab = Lab::pair();
+    reuse_a_gtid_and_lose_the_primary(&lab);
+    only_an_accepted_loss_promotes_the_replica(&lab);
+}
+
+#[test]
+fn a_reused_gtid_does_not_hide_a_backlog() {
+    let lab = Lab::pair();
+    lab.stop_applier(N2);
+    lab.write_rows(6..=10);
+    reuse_a_gtid_and_lose_the_primary(&lab);
+    only_an_accepted_loss_promotes_the_replica(&lab);
+    assert_eq!(lab.ids(N2)[..10], Vec::from_iter(1..=10));
+}
+
+/// Parallel workers would apply the new primary's update before the former primary's, which waits for a lock.
+#[test]
+fn a_replica_that_has_to_cross_domains_applies_them_in_order() {
+    let lab = Lab::serving();
+    lab.server(N2).ask("SET GLOBAL gtid_domain_id=2");
+    lab.write(N1, 10);
+    lab.write(N1, 11);
+    lab.same_rows(&[N1, N2, N3]);
+    lab.stop_receiver(N3);
+    lab.server(N1).ask("UPDATE app.t SET v=1 WHERE id IN (10, 11)");
+    lab.same_rows(&[N1, N2]);
+    let mut reader = lab.server(N3).root();
+    reader
+        .query_drop("BEGIN; SELECT * FROM app.t WHERE id=10 FOR UPDATE")
+        .unwrap();
+    lab.server(N1).crash();
+    lab.transition().demote(N1).stop(&[N1]).promote(N2).carry_out();
+    lab.server(N2).ask("UPDATE app.t SET v=2 WHERE id=11");
+    assert_eq!(lab.server(N3).ask("SELECT @@slave_parallel_threads"), "0");
+    drop(reader);
+    assert_eq!(lab.same_rows(&[N2, N3])[&11], 2);
+}
