@@ -111,6 +111,7 @@ fn the_licences_of_linked_code_are_installed() {
 
 /// A monitor that finds no program, or half of one, is a failure of the resource.
 #[test]
+#[ignore = "installs nine times: make release-check"]
 fn an_agent_can_be_called_while_it_is_installed_again() {
     let root = tempfile::tempdir().unwrap();
     install(root.path());

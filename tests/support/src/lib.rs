@@ -6,6 +6,7 @@
     clippy::disallowed_methods,
     reason = "helpers of tests may panic, start programs and wait"
 )]
+#![allow(clippy::new_without_default, reason = "a fixture is not a default value")]
 
 pub mod bench;
 pub mod cloud_api;
