@@ -20,7 +20,6 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     let used = Used::start(Nodes::start_bare(2, Flavour::Trixie), TABLES);
     let (nodes, client) = (&used.nodes, used.client);
     used.check_refusals();
-    failures::check_rollback(nodes, &nodes.setup(2), client, &["n1"]);
     used.set_up(&nodes.setup(2).replace(" --without-drill", ""));
     used.check_stalls();
     systemd::check_own_unit(nodes, client);
@@ -57,8 +56,9 @@ fn a_used_mysql_server_is_maintained_and_rebooted() {
 
 #[test]
 #[ignore = "release check"]
-fn a_used_mariadb_server_is_rebooted_backed_up_and_gets_a_third_node() {
+fn a_used_mariadb_server_is_rolled_back_rebooted_backed_up_and_gets_a_third_node() {
     let used = Used::start(Nodes::start(3, Flavour::Trixie), TABLES);
+    failures::check_rollback(&used.nodes, &used.nodes.setup(2), used.client, &["n1"]);
     used.set_up(&used.nodes.setup(2));
     used.check_reboot_and_power_cut();
     back_up_and_add_a_node(&used);
@@ -206,6 +206,10 @@ impl Used {
             nodes.lab(&[end, "n1"]);
             nodes.wait_for_writes();
             nodes.until("n1", "baton status");
+        }
+        // The pause took both links down, and the second one returns seconds after the first.
+        for node in ["n1", "n2"] {
+            nodes.until(node, "corosync-cfgtool -n | grep -c 'LINK: .* connected' | grep -x 2");
         }
         let cut = "table ip cut { chain in { type filter hook input priority 0; udp dport 5405 drop; }; }";
         nodes.run_on_n1(&format!("nft '{cut}'"));
