@@ -2,13 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use crate::acts;
-use crate::health::View;
-use crate::lab::Node;
-use crate::setting::{Flavour, Setting};
-use crate::timeline::{self, Mark};
+use lab::Node;
+use lab::health::View;
+use lab::timeline::{self, Mark};
+use lab::writer::longest_gap;
+
+use crate::baseline;
+use crate::scenarios;
 use crate::witness::{Sample, moments_with_two};
-use crate::writer::longest_gap;
 
 pub(crate) type Check = (&'static str, fn() -> bool);
 
@@ -24,8 +25,18 @@ pub(crate) const CHECKS: &[Check] = &[
     ("a_withdrawn_score_is_one_phrase", a_withdrawn_score_is_one_phrase),
     ("the_state_of_the_cluster_is_read", the_state_of_the_cluster_is_read),
     ("exit_reasons_are_found_in_a_log", exit_reasons_are_found_in_a_log),
-    ("every_act_has_a_name_of_its_own", every_act_has_a_name_of_its_own),
-    ("acts_on_two_nodes_need_no_third", acts_on_two_nodes_need_no_third),
+    (
+        "every_scenario_has_a_name_of_its_own",
+        every_scenario_has_a_name_of_its_own,
+    ),
+    (
+        "scenarios_on_two_nodes_need_no_third",
+        scenarios_on_two_nodes_need_no_third,
+    ),
+    (
+        "only_a_changed_setting_changes_the_baseline",
+        only_a_changed_setting_changes_the_baseline,
+    ),
 ];
 
 fn nodes() -> [Node; 3] {
@@ -153,18 +164,36 @@ fn exit_reasons_are_found_in_a_log() -> bool {
     timeline::exit_reasons(&log, mark) == ["the server is full"]
 }
 
-fn every_act_has_a_name_of_its_own() -> bool {
-    let plain = |name: &str| name.chars().all(|c| c.is_ascii_lowercase() || c == '-');
-    let names: Vec<&str> = acts::all().map(|act| act.name).collect();
+fn every_scenario_has_a_name_of_its_own() -> bool {
+    let plain = |name: &str| {
+        name.chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+    };
+    let names: Vec<&str> = scenarios::all().map(|scenario| scenario.name).collect();
     let different: std::collections::BTreeSet<&str> = names.iter().copied().collect();
-    different.len() == names.len()
-        && names.iter().all(|name| plain(name))
-        && acts::WITH_ANY_SERVER.iter().all(|name| different.contains(name))
-        && acts::WITH_BOTH_SERVERS.iter().all(|name| different.contains(name))
+    different.len() == names.len() && names.iter().all(|name| plain(name))
 }
 
-fn acts_on_two_nodes_need_no_third() -> bool {
-    let on_two = acts::all().filter(|act| act.is_possible(Setting::of(Flavour::Trixie, 2)));
-    let scripts: Vec<String> = on_two.map(|act| format!("{:?}", act.script).to_lowercase()).collect();
-    scripts.len() > acts::DEMO.len() && scripts.iter().all(|script| !script.contains("sibling"))
+fn scenarios_on_two_nodes_need_no_third() -> bool {
+    let on_two = scenarios::all().filter(|scenario| scenario.runs.iter().any(|(_, shape)| shape.nodes == 2));
+    let scripts: Vec<String> = on_two
+        .map(|scenario| format!("{:?}", scenario.script).to_lowercase())
+        .collect();
+    !scripts.is_empty() && scripts.iter().all(|script| !script.contains("sibling"))
+}
+
+fn only_a_changed_setting_changes_the_baseline() -> bool {
+    let with = |pairs: &str| {
+        let xml = format!(r#"<configuration><primitive id="db">{pairs}</primitive></configuration>"#);
+        baseline::configuration(&xml).unwrap_or_default()
+    };
+    let set = |id: &str, name: &str, value: &str| {
+        with(&format!(
+            r#"<instance_attributes id="{id}"><nvpair id="{id}-1" name="{name}" value="{value}"/></instance_attributes>"#
+        ))
+    };
+    set("a", "max_lag", "1") == set("b", "max_lag", "1")
+        && set("a", "max_lag", "1") != set("a", "max_lag", "2")
+        && set("a", "max_lag", "1") != with("")
+        && set("a", "baton-db-epoch", "1") == with(r#"<meta_attributes id="empty"/>"#)
 }

@@ -1,13 +1,15 @@
-//! What administrators type, at any moment: made into acts for the soak. A third of the commands come while the primary fails,
+//! What administrators type, at any moment: made into scenarios for the soak. A third of the commands come while the primary fails,
 //! and half of them find a replica that has not executed all that it received.
 
-use crate::acts::{Act, RESTART_DATABASE};
-use crate::family::{HOLD_APPLIER, RESTART_IN_ORDER, Words, both, typed};
-use crate::lab::Fault::{self, Freeze, Kill, PowerOff};
+use lab::Fault::{self, Freeze, Kill, PowerOff};
+use lab::family::{Words, both};
+
+use crate::scenarios::{RESTART_DATABASE, Scenario};
 use crate::script::Expect::APrimary;
 use crate::script::Step::{self, Cluster, Expect, Hit, Sql, Type, Write};
 use crate::script::Who::{Primary, Replica, Successor};
 use crate::soak::Random;
+use crate::statements::{HOLD_APPLIER, RESTART_IN_ORDER, typed};
 
 /// What is typed, and a little later what puts it back.
 struct Command {
@@ -20,7 +22,7 @@ const fn command(name: &'static str, script: &'static [Step], back: &'static [St
     Command { name, script, back }
 }
 
-const UNLOCK: Words = both("ALTER USER replica@'%' ACCOUNT UNLOCK");
+const UNLOCK: Words = both("ALTER USER baton_replica@'%' ACCOUNT UNLOCK");
 const END_MAINTENANCE: Step = Cluster("crm_attribute --name maintenance-mode --delete");
 const END_MAINTENANCE_OF_NODE: Step = Cluster("crm_attribute --node {replica} --name maintenance --delete");
 
@@ -89,7 +91,7 @@ const COMMANDS: &[Command] = &[
     ),
     command(
         "typed-lock-account",
-        &[Type(Primary, typed!("ALTER USER replica@'%' ACCOUNT LOCK"))],
+        &[Type(Primary, typed!("ALTER USER baton_replica@'%' ACCOUNT LOCK"))],
         &[Expect(APrimary), Sql(Successor, UNLOCK)],
     ),
     command(
@@ -129,8 +131,8 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     COMMANDS.iter().map(|command| command.name)
 }
 
-/// Any of the commands, at any moment. An act lives as long as the program.
-pub(crate) fn any(random: &mut Random) -> &'static Act {
+/// Any of the commands, at any moment. A scenario lives as long as the program.
+pub(crate) fn any(random: &mut Random) -> &'static Scenario {
     let command = &COMMANDS[random.below(COMMANDS.len())];
     let mut script = Vec::new();
     let mut story = format!("{} is what an administrator does", command.name);
@@ -147,9 +149,10 @@ pub(crate) fn any(random: &mut Random) -> &'static Act {
     script.push(Write(2));
     script.extend(command.back);
     script.push(Expect(APrimary));
-    Box::leak(Box::new(Act {
+    Box::leak(Box::new(Scenario {
         name: command.name,
         story: story.leak(),
+        runs: &[],
         bound: BOUND,
         script: script.leak(),
     }))

@@ -2,34 +2,42 @@
 
 use std::time::Duration;
 
-use crate::arguments::Arguments;
-use crate::lab::{Lab, Result};
-use crate::report::Report;
-use crate::screen::{Colour, Screen};
-use crate::stage::{FIRST_WRITE, LAST_WRITE};
-use crate::timeline::Entry;
-use crate::writer::Pace;
+use lab::screen::{Colour, Screen};
+use lab::timeline::{Entry, LOST, WITHDRAWN};
+use lab::writer::Pace;
+use lab::{Lab, Result};
 
-pub(crate) fn run(screen: &Screen, lab: &Lab, arguments: &Arguments) -> bool {
+use crate::fixture::{FIRST_WRITE, Fixture, LAST_WRITE, Timing};
+use crate::options::Options;
+use crate::report::Report;
+use crate::scenarios;
+
+const SCENARIOS: [&str; 4] = ["server-killed", "power-off", "switchover", "server-frozen"];
+
+pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> bool {
     let title = format!(
         "baton: {} nodes, eight clients committing all the time",
-        lab.setting().nodes
+        lab.shape().nodes
     );
     screen.say(&screen.paint(Colour::Bold, &title));
     let mut reports: Vec<Report> = Vec::new();
-    let played = play_all(screen, lab, arguments, &mut reports);
+    let outcome = run_all(screen, lab, options, &mut reports);
     table(screen, &reports);
-    if let Err(problem) = &played {
+    if let Err(problem) = &outcome {
         screen.say(&screen.paint(Colour::Red, problem));
     }
-    played.is_ok() && reports.iter().all(|report| report.broken().is_empty())
+    outcome.is_ok() && reports.iter().all(|report| report.broken().is_empty())
 }
 
-fn play_all(screen: &Screen, lab: &Lab, arguments: &Arguments, reports: &mut Vec<Report>) -> Result<()> {
-    let mut stage = crate::open(screen, lab, arguments)?;
-    stage.pace = Pace::SteadyLoad;
-    for act in arguments.programme() {
-        let report = stage.play(act)?;
+fn run_all(screen: &Screen, lab: &Lab, options: &Options, reports: &mut Vec<Report>) -> Result<()> {
+    let mut fixture = Fixture::set_up(screen, lab, Timing::Default)?;
+    fixture.pace = Pace::SteadyLoad;
+    let mut chosen = options.named.clone();
+    if chosen.is_empty() {
+        chosen = SCENARIOS.into_iter().map(scenarios::named).collect::<Result<_>>()?;
+    }
+    for scenario in chosen {
+        let report = fixture.run(scenario)?;
         if report.broken().is_empty() {
             timeline(screen, &report);
         } else {
@@ -42,7 +50,10 @@ fn play_all(screen: &Screen, lab: &Lab, arguments: &Arguments, reports: &mut Vec
 
 fn timeline(screen: &Screen, report: &Report) {
     screen.say("");
-    screen.say(&screen.paint(Colour::Bold, &format!("{}: {}", report.act.name, report.act.story)));
+    screen.say(&screen.paint(
+        Colour::Bold,
+        &format!("{}: {}", report.scenario.name, report.scenario.story),
+    ));
     let mut previous = String::new();
     for entry in &report.entries {
         let Some(event) = event(entry).filter(|event| *event != previous) else {
@@ -65,11 +76,8 @@ fn event(entry: &Entry) -> Option<String> {
         return [LAST_WRITE, FIRST_WRITE].contains(&what).then(|| what.to_owned());
     };
     Some(match entry.phase {
-        "noticed" if what == crate::marks::LOST => "the cluster notices that a node is lost".to_owned(),
-        "noticed" => format!(
-            "{} reports that its server has failed",
-            what.strip_prefix(crate::marks::WITHDRAWN)?
-        ),
+        "noticed" if what == LOST => "the cluster notices that a node is lost".to_owned(),
+        "noticed" => format!("{} reports that its server has failed", what.strip_prefix(WITHDRAWN)?),
         "fenced" => format!("{} is fenced", what.split_whitespace().next()?),
         "demoted" if what.eq_ignore_ascii_case("ok") => format!("{node} is demoted"),
         "promoting" if what.starts_with("safety proven") => format!("{node} proves that it has every commit"),
@@ -97,7 +105,7 @@ fn table(screen: &Screen, reports: &[Report]) {
             screen.paint(Colour::Red, "BROKEN")
         };
         screen.say(&row([
-            report.act.name,
+            report.scenario.name,
             &report.rate.to_string(),
             &gap(report),
             &report.lost(),

@@ -1,26 +1,27 @@
-//! What must come of an act: waits for it, or finds out that it does not.
+//! What must come of a scenario: waits for it, or finds out that it does not.
 
 use std::time::{Duration, Instant};
 
-use crate::family::{POSITION, Words};
-use crate::health::{self, View};
-use crate::lab::{Node, Result};
-use crate::play::Play;
+use lab::family::{POSITION, Words};
+use lab::health::{self, View};
+use lab::screen::pause;
+use lab::sql::{self, Account};
+use lab::timeline::{self, Entry};
+use lab::{Node, Result};
+
+use crate::fixture::WHOLE;
 use crate::prediction;
 use crate::report::Timed;
-use crate::screen::pause;
+use crate::run::Run;
 use crate::script::Expect;
-use crate::sql::{self, Account};
-use crate::stage::WHOLE;
-use crate::timeline::{self, Entry};
 
-/// How long anything is waited for, to see whether it is slow or does not come at all: what is too slow, the report says.
+/// The timeout of every expectation.
 const PATIENCE: Duration = Duration::from_secs(120);
 const PERIOD: Duration = Duration::from_millis(50);
 /// Between two questions to Pacemaker, which cost the nodes something.
 const SOMETIMES: Duration = Duration::from_secs(1);
 
-impl Play<'_> {
+impl Run<'_> {
     pub(super) fn expect(&mut self, expect: Expect) -> Result<()> {
         match expect {
             Expect::NewPrimary => {
@@ -39,11 +40,11 @@ impl Play<'_> {
             }
             Expect::ClosedWithin(millis) => self.closes(expect, Duration::from_millis(millis)),
             Expect::Says(who, words) => {
-                let words = words.of(self.stage.lab.family());
+                let words = words.of(self.fixture.lab.family());
                 self.says(expect, self.cast.node(who), words)
             }
             Expect::Shows(who, words, seconds) => {
-                let words = words.of(self.stage.lab.family());
+                let words = words.of(self.fixture.lab.family());
                 self.shows(expect, self.cast.node(who), words, Duration::from_secs(seconds))
             }
             Expect::Silence(millis) => self.silent(Duration::from_millis(millis)),
@@ -53,13 +54,13 @@ impl Play<'_> {
             Expect::Verdict(words) => self.await_that(expect, || self.all_say(words)),
             Expect::Whole => {
                 self.replicating()?;
-                self.stage.whole().map(drop)
+                self.fixture.whole().map(drop)
             }
         }
     }
 
     fn await_that<T>(&self, expect: Expect, look: impl FnMut() -> Result<T>) -> Result<T> {
-        self.stage.screen.wait(&expect.describe(&self.cast), PATIENCE, look)
+        self.fixture.screen.wait(&expect.describe(&self.cast), PATIENCE, look)
     }
 
     /// Waits until an accepted node is writable and clients, unless they pause, write again. Asks nothing but the
@@ -69,7 +70,7 @@ impl Play<'_> {
         let began = Instant::now();
         let mut found = None;
         let node = self.await_that(expect, || {
-            let mut candidates = self.stage.lab.nodes().filter(|node| accepted(*node));
+            let mut candidates = self.fixture.lab.nodes().filter(|node| accepted(*node));
             let writable = |node| Some((node, self.witness.writable(node).filter(|since| *since > began)?));
             found = found.or(candidates.find_map(writable));
             let (node, since) = found.ok_or("none is writable")?;
@@ -90,7 +91,7 @@ impl Play<'_> {
         let primary = self.cast.now();
         let end = Instant::now() + time;
         while Instant::now() < end {
-            let mut others = self.stage.lab.nodes().filter(|node| *node != primary);
+            let mut others = self.fixture.lab.nodes().filter(|node| *node != primary);
             if let Some(other) = others.find(|node| self.witness.writable(*node).is_some()) {
                 return Err(format!(
                     "{other} is writable, although {primary} should have stayed primary"
@@ -105,7 +106,7 @@ impl Play<'_> {
     }
 
     fn writable(&self) -> Option<Node> {
-        self.stage
+        self.fixture
             .lab
             .nodes()
             .find(|node| self.witness.writable(*node).is_some())
@@ -152,12 +153,12 @@ impl Play<'_> {
     }
 
     fn catches_up(&self, expect: Expect, node: Node) -> Result<()> {
-        let (lab, account) = (self.stage.lab, Account::administrator());
-        let (primary, family) = (self.cast.now(), self.stage.lab.family());
-        let mut connection = sql::visit(lab, primary, &account)?;
+        let (lab, account) = (self.fixture.lab, Account::Administrator);
+        let (primary, family) = (self.cast.now(), self.fixture.lab.family());
+        let mut connection = sql::visit(lab, primary, account)?;
         let position: String = sql::ask(&mut connection, primary, POSITION.of(family))?;
         self.await_that(expect, || {
-            let mut connection = sql::visit(lab, node, &account)?;
+            let mut connection = sql::visit(lab, node, account)?;
             match sql::ask::<i64>(&mut connection, node, &family.wait_for(&position))? {
                 0 => Ok(()),
                 _ => Err(format!("{node} has not executed {position}")),
@@ -166,9 +167,9 @@ impl Play<'_> {
     }
 
     fn answers(&self, expect: Expect, node: Node, question: Words, answer: &str) -> Result<()> {
-        let lab = self.stage.lab;
+        let lab = self.fixture.lab;
         self.await_that(expect, || {
-            let mut connection = sql::visit(lab, node, &Account::administrator())?;
+            let mut connection = sql::visit(lab, node, Account::Administrator)?;
             let found: Option<String> = sql::ask(&mut connection, node, question.of(lab.family()))?;
             if found.as_deref() == Some(answer) {
                 Ok(())
@@ -180,7 +181,7 @@ impl Play<'_> {
 
     /// Compares words, not lines: a long line is wrapped.
     fn prints(&self, expect: Expect, node: Node, command: &str, words: &[Words]) -> Result<()> {
-        let lab = self.stage.lab;
+        let lab = self.fixture.lab;
         let command = format!("{{ {}; }} 2>&1; echo exit status $?", self.cast.fill(command));
         self.await_that(expect, || {
             let printed = lab.exec(node, &["sh", "-c", &command])?;
@@ -195,8 +196,8 @@ impl Play<'_> {
 
     fn all_say(&self, words: &[&str]) -> Result<()> {
         let mut first = None;
-        for node in self.stage.lab.nodes() {
-            let status = prediction::status(self.stage.lab, node)?;
+        for node in self.fixture.lab.nodes() {
+            let status = prediction::status(self.fixture.lab, node)?;
             let text = status.to_string();
             if let Some(missing) = words.iter().find(|words| !text.contains(&self.cast.fill(words))) {
                 return Err(format!("{missing} is not in the status on {node}: {text}"));
@@ -216,7 +217,7 @@ impl Play<'_> {
 
     fn shows(&self, expect: Expect, node: Node, words: &str, time: Duration) -> Result<()> {
         let look = || {
-            let conditions = health::conditions(self.stage.lab)?;
+            let conditions = health::conditions(self.fixture.lab)?;
             let shown = conditions.into_iter().find(|(of, _)| *of == node);
             let shown = shown.map_or(String::new(), |(_, condition)| condition);
             let is_shown = shown.contains(words);
@@ -235,7 +236,7 @@ impl Play<'_> {
 
     /// Looks at what the agents publish, and at what Pacemaker remembers; a failure that has expired since is still in the node's log.
     fn is_said(&self, node: Node, words: &str) -> Result<()> {
-        let view = View::of(self.stage.lab)?;
+        let view = View::of(self.fixture.lab)?;
         let failures = view.failures.into_iter().filter(|failure| failure.node == Some(node));
         let conditions = view.conditions.into_iter().filter(|(of, _)| *of == node);
         let mut reasons: Vec<String> = failures
@@ -256,7 +257,7 @@ impl Play<'_> {
     /// Waits until all servers replicate, while clients go on writing. A node that was hit may be quarantined for what it
     /// committed and nobody confirmed: it gets the primary's data, as an administrator would do it.
     pub(crate) fn replicating(&mut self) -> Result<()> {
-        let (lab, screen) = (self.stage.lab, self.stage.screen);
+        let (lab, screen) = (self.fixture.lab, self.fixture.screen);
         loop {
             let quarantined = screen.wait("waiting until all nodes are back", WHOLE, || {
                 match health::servers(lab) {
@@ -280,7 +281,7 @@ impl Play<'_> {
     /// A node that was hit, and is quarantined since; and the primary. Pacemaker is asked only once a server is there that does
     /// not follow: most are still booting.
     fn quarantined(&self) -> Option<(Node, Node)> {
-        let (lab, primary) = (self.stage.lab, self.writable()?);
+        let (lab, primary) = (self.fixture.lab, self.writable()?);
         let is_apart = |node: &Node| self.witness.is_closed(*node) && health::follows(lab, *node, primary).is_err();
         let node = self.hit.iter().copied().find(is_apart)?;
         let conditions = health::conditions(lab).ok()?;
@@ -292,7 +293,7 @@ impl Play<'_> {
     /// Exit reasons that agents on this node have given since the measurement began.
     fn logged_reasons(&self, node: Node) -> Result<Vec<String>> {
         let find = "grep ocf-exit-reason: /var/log/pacemaker/pacemaker.log || true";
-        let log = self.stage.lab.exec(node, &["sh", "-c", find])?;
+        let log = self.fixture.lab.exec(node, &["sh", "-c", find])?;
         Ok(timeline::exit_reasons(&log, self.mark()))
     }
 }

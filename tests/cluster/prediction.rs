@@ -2,12 +2,12 @@
 
 use std::time::Instant;
 
+use lab::timeline::Entry;
+use lab::{Fault, Lab, Node, Result};
 use serde_json::{Value, json};
 
-use crate::lab::{Fault, Lab, Node, Result};
-use crate::play::Play;
+use crate::run::Run;
 use crate::script::Step;
-use crate::timeline::Entry;
 
 /// A prediction that has not come true or false yet.
 pub(crate) struct Prediction {
@@ -55,7 +55,7 @@ fn is_in_flux(status: &Value) -> bool {
         })
 }
 
-impl Play<'_> {
+impl Run<'_> {
     /// Called before each step. A prediction is about one fault, so any further interference ends it.
     pub(super) fn predict(&mut self, step: Step, previous: Option<Step>) -> Result<()> {
         match step {
@@ -70,7 +70,7 @@ impl Play<'_> {
         if self.cast.node(who) != primary || fault == Fault::PowerOn || matches!(previous, Some(Step::Hit(..))) {
             return Ok(());
         }
-        let status = status(self.stage.lab, primary)?;
+        let status = status(self.fixture.lab, primary)?;
         let what = format!("baton status predicts: {}", status["summary"][1]);
         self.steps.push(Entry::of_script(self.mark(), Instant::now(), &what));
         // An old release makes no typed prediction.
@@ -87,7 +87,7 @@ impl Play<'_> {
         Ok(())
     }
 
-    /// Compares the prediction with the node that serves after the fault, or with none serving. Every act checks for lost writes.
+    /// Compares the prediction with the node that serves after the fault, or with none serving. Every scenario checks for lost writes.
     pub(super) fn compare(&mut self, serving: Option<Node>) -> Result<()> {
         let Some(prediction) = self.prediction.take().filter(|it| it.outcome != "unknown") else {
             return Ok(());

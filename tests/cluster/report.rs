@@ -1,24 +1,24 @@
-//! What is told of an act: its timeline, one line that sums it up, and tables of all.
+//! What is told of a scenario: its timeline, and one line that sums it up.
 
 use std::time::Duration;
 
+use lab::Node;
+use lab::screen::{Colour, Screen};
+use lab::timeline::Entry;
+use lab::verify::Verdict;
 use time::OffsetDateTime;
 
-use crate::acts::{self, Act};
-use crate::lab::Node;
-use crate::screen::{Colour, Screen};
-use crate::timeline::Entry;
-use crate::verify::Verdict;
+use crate::scenarios::Scenario;
 
-/// How an act went.
+/// How a scenario went.
 pub(crate) struct Report {
-    pub(crate) act: &'static Act,
+    pub(crate) scenario: &'static Scenario,
     pub(crate) began: OffsetDateTime,
     /// In all, with what must be waited for before and after.
     pub(crate) took: Duration,
     pub(crate) gap: Option<Duration>,
     pub(crate) acknowledged: usize,
-    /// Commits a second before the act.
+    /// Commits a second before the scenario.
     pub(crate) rate: usize,
     /// None if it could not be found out.
     pub(crate) verdict: Option<Verdict>,
@@ -40,10 +40,6 @@ pub(crate) struct Timed {
     pub(crate) bound: Duration,
 }
 
-/// A single play may take so many times its bound: the machine may be busy with something else. The median of several plays
-/// may not.
-const PATIENCE: u32 = 3;
-
 impl Report {
     /// Promises that were broken: a sentence each.
     pub(crate) fn broken(&self) -> Vec<String> {
@@ -63,31 +59,11 @@ impl Report {
         broken
     }
 
-    /// What took too long: a sentence each.
-    pub(crate) fn slow(&self) -> Vec<String> {
-        let gap = self.gap.map(|took| Timed {
-            what: "clients could not write".to_owned(),
-            took,
-            bound: self.act.bound(),
-        });
-        let slow = |timed: &&Timed| timed.took > timed.bound * PATIENCE;
-        let told = |timed: &Timed| {
-            let (took, bound) = (millis(timed.took), millis(timed.bound));
-            format!("{} for {took}, more than {PATIENCE} times {bound}", timed.what)
-        };
-        gap.iter().chain(&self.timed).filter(slow).map(told).collect()
-    }
-
-    /// All that is wrong.
-    pub(crate) fn faults(&self) -> Vec<String> {
-        self.broken().into_iter().chain(self.slow()).collect()
-    }
-
     pub(crate) fn summary(&self) -> String {
         format!(
             "{}: longest gap seen by the client {}, acknowledged writes {}, lost writes {}, moments with two writable \
              servers {}, predictions confirmed {}, primary {}, {:.1} s in all",
-            self.act.name,
+            self.scenario.name,
             self.gap.map_or_else(|| "unknown".to_owned(), millis),
             self.acknowledged,
             self.lost(),
@@ -100,7 +76,7 @@ impl Report {
 
     /// The timeline, and what went wrong.
     pub(crate) fn told(&self, screen: &Screen) -> String {
-        let story = format!("{}: {}", self.act.name, self.act.story);
+        let story = format!("{}: {}", self.scenario.name, self.scenario.story);
         let mut lines = vec![String::new(), screen.paint(Colour::Bold, &story)];
         for entry in &self.entries {
             let line = self.line(entry.at, entry.node, entry.phase, &entry.what);
@@ -111,7 +87,7 @@ impl Report {
             };
             lines.push(screen.paint(colour, &line));
         }
-        for problem in self.faults() {
+        for problem in self.broken() {
             lines.push(screen.paint(Colour::Red, &format!("  {problem}")));
         }
         lines.push(self.summary());
@@ -136,27 +112,6 @@ impl Report {
         let nodes: Vec<String> = self.reign.iter().map(Node::to_string).collect();
         nodes.join(" > ")
     }
-}
-
-/// The median gap of every act that was played more than once, and whether it is within the bound.
-pub(crate) fn medians(reports: &[Report]) -> Vec<(String, bool)> {
-    let of = |act: &Act| {
-        let played = reports.iter().filter(|report| report.act.name == act.name);
-        let mut gaps: Vec<Duration> = played.filter_map(|report| report.gap).collect();
-        gaps.sort();
-        let (median, [best, .., worst]) = (median(&gaps)?, gaps.as_slice()) else {
-            return None;
-        };
-        let (times, bound) = (gaps.len(), act.bound());
-        let told = [median, bound, *best, *worst].map(millis);
-        let [shown, within, best, worst] = told;
-        let told = format!(
-            "{:<24} median gap {shown} of {times}, within {within}; {best} to {worst}",
-            act.name
-        );
-        Some((told, median <= bound))
-    };
-    acts::all().filter_map(of).collect()
 }
 
 /// Of sorted values.

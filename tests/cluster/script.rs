@@ -1,16 +1,16 @@
-//! The words that acts are written in: who, what is done to them, and what must come of it. Data only.
+//! The words that scenarios are written in: who, what is done to them, and what must come of it. Data only.
 
-use crate::family::{Family, Words};
-use crate::lab::{Fault, Node};
+use lab::family::{Family, Words};
+use lab::{Fault, Node};
 
-/// A role in an act.
+/// A role in a scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Who {
-    /// Who is primary when the act begins.
+    /// Who is primary when the scenario begins.
     Primary,
     /// One of its replicas.
     Replica,
-    /// The other one. Acts on two nodes have none.
+    /// The other one. Scenarios on two nodes have none.
     Sibling,
     /// Who is primary by now.
     Successor,

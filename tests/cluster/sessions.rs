@@ -5,12 +5,13 @@ use std::time::Duration;
 use mysql::prelude::Queryable;
 use mysql::{Conn, Error};
 
-use crate::lab::{Lab, Node, Result};
-use crate::screen::Screen;
-use crate::sql::{self, Account};
+use lab::screen::Screen;
+use lab::sql::{self, Account, Endpoint};
+use lab::{Lab, Node, Result};
+use support::wait::scaled;
 
 const LIMIT: Duration = Duration::from_secs(10);
-/// Longer than any act.
+/// Longer than any scenario.
 const LONG: Duration = Duration::from_secs(300);
 /// ER_CON_COUNT_ERROR.
 const TOO_MANY: u16 = 1040;
@@ -42,7 +43,7 @@ impl Sessions {
     /// Fills the server with clients until it takes no more, and with the one administrator that it takes then.
     pub(crate) fn crowd(&mut self, screen: &Screen, lab: &Lab, node: Node) -> Result<()> {
         while self.open.len() < MANY {
-            match sql::connect(&lab.address(node), &Account::app(), LIMIT) {
+            match Endpoint::at(&lab.address(node)).connect(Account::App, scaled(LIMIT)) {
                 Ok(connection) => self.open.push(connection),
                 Err(Error::MySqlError(error)) if error.code == TOO_MANY => {
                     // A monitor may have that connection just now.
@@ -75,5 +76,6 @@ pub(crate) fn busy(screen: &Screen, lab: &Lab, node: Node, statement: &'static s
 }
 
 fn connect(lab: &Lab, node: Node, limit: Duration) -> Result<Conn> {
-    sql::connect(&lab.address(node), &Account::administrator(), limit).map_err(|error| format!("{node}: {error}"))
+    let connection = Endpoint::at(&lab.address(node)).connect(Account::Administrator, scaled(limit));
+    connection.map_err(|error| format!("{node}: {error}"))
 }

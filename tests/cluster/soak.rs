@@ -1,59 +1,50 @@
-//! Acts in random order, and between them what administrators type, for as long as one likes. Stops at the first broken
-//! promise; counts what was too slow.
+//! Scenarios in random order, and between them what administrators type, for as long as one likes. Stops at the first violation.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::acts;
-use crate::arguments::Arguments;
-use crate::commands;
-use crate::lab::{Lab, Result};
-use crate::open;
-use crate::report::{self, Report};
-use crate::screen::{Colour, Screen};
-use crate::suite::keep_logs;
+use lab::screen::{Colour, Screen};
+use lab::{Lab, Result};
 
-pub(crate) fn run(screen: &Screen, lab: &Lab, arguments: &Arguments, faults: usize, seed: Option<u64>) -> bool {
-    let seed = seed.unwrap_or_else(any_seed);
-    let title = format!("{faults} acts and {faults} commands in random order, seed {seed}");
+use crate::commands;
+use crate::fixture::{Fixture, Timing};
+use crate::options::Options;
+use crate::report::{self, Report};
+use crate::scenarios;
+
+pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> bool {
+    let (faults, seed) = (options.faults, options.seed.unwrap_or_else(any_seed));
+    let title = format!("{faults} scenarios and {faults} commands in random order, seed {seed}");
     screen.say(&screen.paint(Colour::Bold, &title));
     let mut reports = Vec::new();
-    let played = play(screen, lab, arguments, faults, Random(seed), &mut reports);
+    let outcome = run_all(screen, lab, options, Random(seed), &mut reports);
     table(screen, &reports);
-    if let Err(problem) = &played {
+    if let Err(problem) = &outcome {
         screen.say(&screen.paint(Colour::Red, problem));
         screen.say(&format!("again: `make soak FAULTS={faults} SEED={seed}`"));
     }
-    played.is_ok()
+    outcome.is_ok()
 }
 
-fn play(
-    screen: &Screen,
-    lab: &Lab,
-    arguments: &Arguments,
-    faults: usize,
-    mut random: Random,
-    reports: &mut Vec<Report>,
-) -> Result<()> {
-    let mut stage = open(screen, lab, arguments)?;
+fn run_all(screen: &Screen, lab: &Lab, options: &Options, mut random: Random, reports: &mut Vec<Report>) -> Result<()> {
+    let mut fixture = Fixture::set_up(screen, lab, Timing::Default)?;
     let mut left = Vec::new();
-    for number in 1..=2 * faults {
-        // Every act once, before one comes again.
+    for number in 1..=2 * options.faults {
+        // Every scenario once, before one comes again.
         if left.is_empty() {
-            left = arguments.programme();
-            left.retain(|act| act.is_possible(lab.setting()) && act.occasion(lab.setting()).is_some());
+            left = options.scenarios(lab);
         }
-        let act = match number % 2 {
+        let scenario = match number % 2 {
             0 => commands::any(&mut random),
-            _ if left.is_empty() => return Err("none of these acts can be played on so many nodes".to_owned()),
+            _ if left.is_empty() => return Err(format!("no scenario suits {}", lab.shape())),
             _ => left.swap_remove(random.below(left.len())),
         };
         let broke = |what: String| {
-            screen.say(&keep_logs(lab, act));
-            format!("act {number}, {}: {what}", act.name)
+            screen.say(&lab.save_logs(scenario.name));
+            format!("scenario {number}, {}: {what}", scenario.name)
         };
-        let report = stage.play(act).map_err(broke)?;
+        let report = fixture.run(scenario).map_err(broke)?;
         let broken = report.broken();
-        if report.faults().is_empty() {
+        if broken.is_empty() {
             screen.say(&format!("{number:>5}  {}", report.summary()));
         } else {
             screen.say(&report.told(screen));
@@ -66,49 +57,46 @@ fn play(
     Ok(())
 }
 
-/// A line for each act that was played.
+/// A line for each scenario that ran.
 fn table(screen: &Screen, reports: &[Report]) {
-    let row = |cells: [&str; 8]| {
-        let [act, times, lost, two, least, median, most, slow] = cells;
-        format!("{act:<36} {times:>5} {lost:>5} {two:>12} {least:>9} {median:>9} {most:>9} {slow:>8}")
+    let row = |cells: [&str; 7]| {
+        let [scenario, times, lost, two, least, median, most] = cells;
+        format!("{scenario:<36} {times:>5} {lost:>5} {two:>12} {least:>9} {median:>9} {most:>9}")
     };
     let head = [
-        "act",
+        "scenario",
         "times",
         "lost",
         "two writable",
         "least gap",
         "median",
         "longest",
-        "too slow",
     ];
     screen.say("");
     screen.say(&screen.paint(Colour::Bold, &row(head)));
-    for name in acts::all().map(|act| act.name).chain(commands::names()) {
-        let played: Vec<&Report> = reports.iter().filter(|report| report.act.name == name).collect();
-        if !played.is_empty() {
-            screen.say(&row(summary(name, &played).each_ref().map(String::as_str)));
+    for name in scenarios::all().map(|scenario| scenario.name).chain(commands::names()) {
+        let runs: Vec<&Report> = reports.iter().filter(|report| report.scenario.name == name).collect();
+        if !runs.is_empty() {
+            screen.say(&row(summary(name, &runs).each_ref().map(String::as_str)));
         }
     }
 }
 
-fn summary(name: &str, played: &[&Report]) -> [String; 8] {
-    let mut gaps: Vec<Duration> = played.iter().filter_map(|report| report.gap).collect();
+fn summary(name: &str, runs: &[&Report]) -> [String; 7] {
+    let mut gaps: Vec<Duration> = runs.iter().filter_map(|report| report.gap).collect();
     gaps.sort();
     let shown = |gap: Option<Duration>| gap.map_or_else(|| "unknown".to_owned(), report::millis);
-    let lost = played.iter().filter_map(|report| report.verdict.as_ref());
+    let lost = runs.iter().filter_map(|report| report.verdict.as_ref());
     let lost: usize = lost.map(|verdict| verdict.lost).sum();
-    let two: usize = played.iter().map(|report| report.two_writable).sum();
-    let slow = played.iter().filter(|report| !report.slow().is_empty()).count();
+    let two: usize = runs.iter().map(|report| report.two_writable).sum();
     [
         name.to_owned(),
-        played.len().to_string(),
+        runs.len().to_string(),
         lost.to_string(),
         two.to_string(),
         shown(gaps.first().copied()),
         shown(report::median(&gaps)),
         shown(gaps.last().copied()),
-        slow.to_string(),
     ]
 }
 

@@ -12,9 +12,9 @@ use std::time::{Duration, Instant};
 
 use mysql::prelude::Queryable;
 
-use crate::lab::{Lab, Node, Result};
-use crate::screen::pause;
-use crate::sql::{self, Account};
+use lab::screen::pause;
+use lab::sql::{Account, Endpoint};
+use lab::{Lab, Node, Result};
 
 /// 1 on a server that takes no client's writes, in every family.
 const QUESTION: &str = "SELECT @@GLOBAL.read_only";
@@ -50,16 +50,16 @@ impl Witness {
             threads: Vec::new(),
         };
         for node in lab.nodes() {
-            witness.watch(node, &lab.address(node));
+            witness.watch(node, Endpoint::at(&lab.address(node)));
         }
         witness
     }
 
-    /// Asks the server of `node`, at this address too.
-    pub(crate) fn watch(&mut self, node: Node, address: &str) {
-        let (stop, latest, address) = (Arc::clone(&self.stop), Arc::clone(&self.latest), address.to_owned());
+    /// Asks the server of `node`, on this way too.
+    pub(crate) fn watch(&mut self, node: Node, server: Endpoint) {
+        let (stop, latest) = (Arc::clone(&self.stop), Arc::clone(&self.latest));
         let thread = std::thread::spawn(move || {
-            watch_until(&stop, &address, |sample| {
+            watch_until(&stop, &server, |sample| {
                 let mut latest = latest.lock().unwrap_or_else(PoisonError::into_inner);
                 latest.retain(|(other, old)| *other != node || old.writable != sample.writable);
                 latest.push((node, sample));
@@ -109,13 +109,12 @@ impl Witness {
     }
 }
 
-fn watch_until(stop: &AtomicBool, address: &str, mut seen: impl FnMut(Sample)) -> Vec<Sample> {
-    let account = Account::administrator();
+fn watch_until(stop: &AtomicBool, server: &Endpoint, mut seen: impl FnMut(Sample)) -> Vec<Sample> {
     let mut samples = Vec::new();
     let mut session = 0;
     while !stop.load(Ordering::Relaxed) {
         session += 1;
-        if let Ok(mut connection) = sql::connect(address, &account, PATIENCE) {
+        if let Ok(mut connection) = server.connect(Account::Administrator, PATIENCE) {
             while !stop.load(Ordering::Relaxed) {
                 let sent = Instant::now();
                 let Ok(Some(read_only)) = connection.query_first::<u8, _>(QUESTION) else {

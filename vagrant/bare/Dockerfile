@@ -1,6 +1,6 @@
 # A server before it joins a cluster: Debian with systemd, a database and SSH. The build context is the directory above.
 ARG base
-FROM ${base}
+FROM ${base} AS bare
 
 ARG LAB_FLAVOUR
 ENV container=docker
@@ -11,3 +11,8 @@ COPY bare/boot.sh /opt/baton-lab/bare/
 ENV LAB_FLAVOUR=${LAB_FLAVOUR}
 STOPSIGNAL SIGRTMIN+3
 CMD ["/opt/baton-lab/bare/boot.sh"]
+
+# The same, with the packages that `baton setup` would install.
+FROM bare AS preinstalled
+COPY bare/preinstall.sh /opt/baton-lab/bare/
+RUN /opt/baton-lab/bare/preinstall.sh

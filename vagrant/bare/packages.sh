@@ -8,6 +8,8 @@ repository=/opt/baton-lab/repository
 installed=(systemd systemd-sysv dbus openssh-client openssh-server iproute2 procps python3 sudo logrotate needrestart tzdata
     apt-utils openssl)
 offered=(corosync pacemaker pacemaker-cli-utils crmsh nftables sbd)
+# For injecting faults.
+offered+=(socat strace)
 # For the tests of alerts, load balancing and hooks.
 offered+=(exim4-daemon-light curl haproxy bind9 bind9-dnsutils)
 case ${LAB_FLAVOUR:?is not set} in

@@ -1,6 +1,6 @@
 # A cluster node. The build context is the directory above (image/ and provision/).
 ARG base
-FROM ${base}
+FROM ${base} AS image
 
 ARG LAB_FLAVOUR
 COPY provision/packages.sh /opt/baton-lab/provision/

@@ -1,31 +1,7 @@
 //! Compares the failover and the switchover of baton with those of other resource agents, and with Pacemaker's floor. Also
 //! measures the crash watcher. Fails if a target is missed. docs/performance.md describes the method.
 //!
-//! Needs root, a staged release build and an otherwise idle machine. `LAB_FLAVOUR` selects the server, `LAB_SIZE` the number of nodes.
-
-#![allow(dead_code, reason = "this program uses only a part of the cluster tests' modules")]
-
-#[allow(unused_macros, unused_imports, reason = "the same")]
-#[path = "../../cluster/family.rs"]
-mod family;
-#[path = "../../cluster/health.rs"]
-mod health;
-#[path = "../../cluster/inside.rs"]
-mod inside;
-#[path = "../../cluster/lab.rs"]
-mod lab;
-#[path = "../../../src/cluster/timeline.rs"]
-mod marks;
-#[path = "../../cluster/screen.rs"]
-mod screen;
-#[path = "../../cluster/setting.rs"]
-mod setting;
-#[path = "../../cluster/sql.rs"]
-mod sql;
-#[path = "../../cluster/timeline.rs"]
-mod timeline;
-#[path = "../../cluster/writer.rs"]
-mod writer;
+//! Needs root, the release build in `BATON_BINARY` and an otherwise idle machine. `LAB_FLAVOUR` selects the server, `LAB_SIZE` the number of nodes.
 
 mod processes;
 mod report;
@@ -35,9 +11,9 @@ mod trial;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use lab::screen::Screen;
 use lab::{Lab, Result};
 use report::Results;
-use screen::Screen;
 use system::{Agent, Setup, System};
 use trial::Event;
 
@@ -78,7 +54,7 @@ fn options() -> Result<Options> {
 }
 
 fn main() -> ExitCode {
-    let screen = Screen::new(false);
+    let screen = Screen::stdout();
     match options().and_then(|options| run(&screen, &options)) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
@@ -102,7 +78,7 @@ fn run(screen: &Screen, options: &Options) -> Result<bool> {
             system.lab.down()?;
         }
     }
-    Ok(results?.print(screen, base.setting()))
+    Ok(results?.print(screen, base.shape()))
 }
 
 /// The systems take turns, so that a machine whose speed drifts affects all of them alike.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use nix::poll::{PollFd, PollFlags, poll};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 
-use crate::lab::{Lab, Node, Result};
+use lab::{Lab, Node, Result};
 
 pub(crate) struct Process(i32);
 
@@ -15,7 +15,7 @@ impl Process {
     /// The node's process with one of these names.
     pub(crate) fn find(lab: &Lab, node: Node, names: &[&str]) -> Result<Process> {
         let namespace = |pid: &str| std::fs::read_link(format!("/proc/{pid}/ns/pid")).ok();
-        let wanted = namespace(&lab.inside(node)?.process);
+        let wanted = namespace(&lab.init(node)?);
         for entry in std::fs::read_dir("/proc").map_err(|error| error.to_string())?.flatten() {
             let pid = entry.file_name().to_string_lossy().into_owned();
             let name = std::fs::read_to_string(entry.path().join("comm")).unwrap_or_default();

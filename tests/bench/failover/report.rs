@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::screen::Screen;
-use crate::setting::Setting;
 use crate::system::Agent;
 use crate::trial::{Event, Trial, WatcherCost};
+use lab::Shape;
+use lab::screen::Screen;
 
 /// The most that baton's gap may be, as a multiple of the floor's.
 const RATIO: f64 = 1.5;
@@ -22,7 +22,7 @@ pub(crate) struct Results {
 
 impl Results {
     /// Returns whether all targets are met.
-    pub(crate) fn print(&self, screen: &Screen, setting: Setting) -> bool {
+    pub(crate) fn print(&self, screen: &Screen, setting: Shape) -> bool {
         screen.say(&format!(
             "\n| {setting} | Event | Runs | Gap: median (range) | Against the floor | Rows lost |\n|---|---|--:|--:|--:|--:|"
         ));

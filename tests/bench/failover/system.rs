@@ -1,13 +1,14 @@
 //! The clusters that are compared. Each has the example's configuration, and they differ only in the database's agent.
 
+use std::path::Path;
 use std::time::Duration;
 
-use crate::family::{Family, Words};
-use crate::health::{self, View};
-use crate::lab::{Lab, Node, Result};
-use crate::screen::Screen;
-use crate::sql;
-use crate::writer::IDENTITIES;
+use lab::family::{Family, Words};
+use lab::health::{self, View};
+use lab::screen::Screen;
+use lab::sql;
+use lab::writer::IDENTITIES;
+use lab::{Lab, Node, Result};
 
 /// How long a cluster may take to become healthy. A heartbeat agent that needs longer has a broken replica.
 const RECOVERY: Duration = Duration::from_secs(120);
@@ -25,8 +26,6 @@ const SEMI_SYNC: Words = Words {
     mariadb: "--rpl-semi-sync-master-enabled --rpl-semi-sync-slave-enabled --rpl-semi-sync-master-wait-no-slave=OFF",
     mysql: "--rpl-semi-sync-source-enabled --rpl-semi-sync-replica-enabled --rpl-semi-sync-source-wait-no-replica=OFF",
 };
-const TABLE: &str =
-    "CREATE TABLE app.writes (writer INT UNSIGNED, number BIGINT UNSIGNED, PRIMARY KEY (writer, number))";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Agent {
@@ -90,18 +89,18 @@ impl System {
 
     /// Builds a new, healthy cluster, and leaves it paused.
     pub(crate) fn set_up(&mut self, screen: &Screen) -> Result<Setup> {
-        self.lab.boot(screen)?;
+        self.lab.start_pacemaker(&lab::install::package()?.join("stage"))?;
         if self.agent == Agent::Baton {
-            self.lab.load()?;
+            self.lab.load(&self.example()?)?;
             screen.wait("waiting for a primary", RECOVERY, || sql::make_administrator(&self.lab))?;
             self.await_health(screen)?;
-            self.administer(self.primary, TABLE)?;
+            self.administer(self.primary, sql::APP)?;
             return self.pause().map(|()| Setup::Ready);
         }
         for node in self.lab.nodes() {
             self.prepare_node(screen, node)?;
         }
-        self.lab.load_configuration(&self.configuration()?)?;
+        self.lab.load(&self.configuration()?)?;
         self.set_scores(Node::FIRST)?;
         let outcome = screen.wait("waiting for a healthy cluster", RECOVERY, || {
             self.healthy_primary()
@@ -118,10 +117,11 @@ impl System {
     /// Creates the accounts and the table. `ocf:heartbeat:mariadb` needs the same, non-empty GTID position on all nodes.
     fn prepare_node(&self, screen: &Screen, node: Node) -> Result<()> {
         self.start_server(screen, node)?;
-        let sql::Account { user, password } = sql::Account::administrator();
+        let (user, password) = sql::Account::Administrator.login();
         let accounts = format!(
             "SET sql_log_bin = 0; CREATE USER {user}@'%' IDENTIFIED BY '{password}', copy@'%' IDENTIFIED BY 'copy'; \
-             GRANT ALL ON *.* TO {user}@'%', copy@'%'; {TABLE}"
+             GRANT ALL ON *.* TO {user}@'%', copy@'%'; {}",
+            sql::APP
         );
         self.administer(node, &accounts)?;
         if self.agent == Agent::Floor {
@@ -137,6 +137,10 @@ impl System {
         self.administer(node, "SHUTDOWN")?;
         self.shell(node, "while pidof mariadbd mysqld; do sleep 0.1; done")
             .map(drop)
+    }
+
+    fn example(&self) -> Result<String> {
+        self.lab.example(Path::new(support::ROOT))
     }
 
     fn configuration(&self) -> Result<String> {
@@ -163,7 +167,7 @@ impl System {
                 family.client()
             ),
         };
-        let example = self.lab.example()?;
+        let example = self.example()?;
         let parts = example.split_once("primitive db ").zip(example.split_once("\nclone "));
         let ((before, _), (_, after)) = parts.ok_or("the example has no clone of the primitive db")?;
         Ok(format!("{before}{primitive}\nclone {after}"))

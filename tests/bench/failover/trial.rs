@@ -1,19 +1,16 @@
 //! One killed server or one switchover, while clients commit through the virtual IP.
 
-use std::collections::HashSet;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use mysql::prelude::Queryable;
-
-use crate::lab::{Node, Result};
-use crate::marks::WITHDRAWN;
 use crate::processes::Process;
-use crate::screen::{Screen, pause};
-use crate::sql::{self, Account};
 use crate::system::{Agent, System};
-use crate::timeline::{self, Entry, Mark};
-use crate::writer::{Heard, Key, Pace, Writers, longest_gap};
+use lab::screen::{Screen, pause};
+use lab::sql::{self, Account, Endpoint};
+use lab::timeline::WITHDRAWN;
+use lab::timeline::{self, Entry, Mark};
+use lab::writer::{Heard, Pace, Writers, longest_gap};
+use lab::{Node, Result};
 
 /// Clients write for this long before the event, and the cluster finishes what leaving maintenance mode has started.
 const WARM_UP: Duration = Duration::from_secs(2);
@@ -76,7 +73,7 @@ impl fmt::Display for Trial {
 pub(crate) fn run(screen: &Screen, system: &mut System, event: Event, phase: Duration) -> Result<Trial> {
     let (old, first) = (system.primary, system.take_writers());
     system.resume()?;
-    let writers = Writers::start(&system.lab.floating_address(), first, Pace::SteadyLoad);
+    let writers = Writers::start(&Endpoint::at(&system.lab.vip()), first, Pace::SteadyLoad);
     pause(WARM_UP / 2 + phase);
     let mut watcher = match (system.agent, event) {
         (Agent::Baton, Event::Kill) => Some(idle_watcher(system, WARM_UP / 2)?),
@@ -107,7 +104,7 @@ pub(crate) fn run(screen: &Screen, system: &mut System, event: Event, phase: Dur
         agent: system.agent,
         event,
         gap: gap.length(),
-        lost: lost_rows(system, new, first, &heard)?,
+        lost: lost_rows(system, new, &heard)?,
         rate: heard.rate_before(mark.instant),
         watcher,
         timeline,
@@ -120,7 +117,7 @@ pub(crate) fn run(screen: &Screen, system: &mut System, event: Event, phase: Dur
 fn inject(system: &System, event: Event) -> Result<Option<Instant>> {
     let old = system.primary;
     if event == Event::Switchover {
-        let command = system.switchover_command(old.next_of(system.lab.setting().nodes));
+        let command = system.switchover_command(old.next_of(system.lab.shape().nodes));
         return system.shell(old, &command).map(|_| None);
     }
     let server = Process::find(&system.lab, old, &["mariadbd", "mysqld"])?;
@@ -134,7 +131,7 @@ fn inject(system: &System, event: Event) -> Result<Option<Instant>> {
 
 /// The node behind the virtual IP, once that is another one and clients commit there.
 fn successor(system: &System, writers: &Writers, old: Node) -> Result<Node> {
-    let node = crate::health::behind_address(&system.lab)?;
+    let node = lab::health::behind_address(&system.lab)?;
     let moved = Instant::now();
     pause(Duration::from_millis(100));
     if node == old || writers.latest().is_none_or(|latest| latest < moved) {
@@ -143,25 +140,16 @@ fn successor(system: &System, writers: &Writers, old: Node) -> Result<Node> {
     Ok(node)
 }
 
-fn lost_rows(system: &System, primary: Node, first_writer: u32, heard: &Heard) -> Result<Option<usize>> {
+fn lost_rows(system: &System, primary: Node, heard: &Heard) -> Result<Option<usize>> {
     // On every system: MySQL's first login of an account is slower, and the next primary should be past that.
     for node in system.lab.nodes() {
-        drop(sql::visit(&system.lab, node, &Account::app()));
+        drop(sql::visit(&system.lab, node, Account::App));
     }
     if system.agent == Agent::Floor {
         return Ok(None);
     }
-    let query = format!("SELECT writer, number FROM app.writes WHERE writer >= {first_writer}");
-    let rows =
-        sql::visit(&system.lab, primary, &Account::app())?.query_map(query, |(writer, number)| Key { writer, number });
-    let present: HashSet<Key> = rows.map_err(|error| error.to_string())?.into_iter().collect();
-    Ok(Some(
-        heard
-            .acknowledged
-            .iter()
-            .filter(|commit| !present.contains(&commit.key))
-            .count(),
-    ))
+    let missing = lab::verify::missing(&Endpoint::at(&system.lab.address(primary)), &heard.acknowledged)?;
+    Ok(Some(missing.len()))
 }
 
 /// What the primary's watcher uses during this time.

@@ -1,0 +1,201 @@
+//! A healthy cluster on which scenarios run, one after the other.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use lab::install::Image;
+use lab::screen::{Screen, pause};
+use lab::sql::{self, Account};
+use lab::timeline::{self, Entry, Mark};
+use lab::writer::{self, IDENTITIES, Pace};
+use lab::{Lab, Node, Result, health, verify};
+
+use crate::baseline::Baseline;
+use crate::report::Report;
+use crate::run::Run;
+use crate::scenarios::Scenario;
+use crate::witness;
+
+/// Until a cluster is whole: a fenced node boots first.
+pub(crate) const WHOLE: Duration = Duration::from_secs(120);
+const CATCH_UP: Duration = Duration::from_secs(30);
+/// Where something went wrong before, nobody waits for the rest.
+const BROKEN: Duration = Duration::from_secs(3);
+/// Clients write for so long before a scenario, and when it is over.
+const AROUND: Duration = Duration::from_secs(1);
+
+pub(crate) const LAST_WRITE: &str = "last commit before the interruption";
+pub(crate) const FIRST_WRITE: &str = "first commit after the interruption";
+
+/// The lab has no DNS server, and every new connection would wait for one.
+const NO_DNS: &str = "printf '[mysqld]\\nskip_name_resolve\\n' >/etc/mysql/conf.d/lab.cnf";
+/// Scenarios use larger identities for rows of their own.
+const LAST_WRITER: &str = "SELECT COALESCE(MAX(writer), 0) FROM app.writes WHERE writer < 4000000000";
+
+/// The profiles of `baton setup --timing`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Timing {
+    Default,
+    Fast,
+}
+
+pub(crate) struct Fixture<'a> {
+    pub(crate) screen: &'a Screen,
+    pub(crate) lab: &'a Lab,
+    pub(crate) pace: Pace,
+    /// Identities that no writer has had yet.
+    next_writer: u32,
+    /// Who is primary, when nothing is missing.
+    primary: Option<Node>,
+}
+
+impl<'a> Fixture<'a> {
+    /// Starts new servers with an application's database, and runs `baton setup` on them.
+    pub(crate) fn set_up(screen: &'a Screen, lab: &'a Lab, timing: Timing) -> Result<Fixture<'a>> {
+        screen.step("starting the servers");
+        lab.start_servers(Image::Preinstalled)?;
+        for node in lab.nodes() {
+            lab.shell(node, NO_DNS)?;
+            for script in ["fill.sh", "seed.sh"] {
+                let source = Path::new(support::ROOT).join("vagrant/provision").join(script);
+                lab.feed(node, &format!("cat >/root/{script}"), &source)?;
+            }
+        }
+        lab.exec(Node::FIRST, &[lab.family().client(), "--execute", sql::APP])?;
+        let mut setup = lab.setup_command(lab.shape().nodes);
+        setup += &format!(" --client $NET.1 --client {}1", lab.network6());
+        if let Timing::Fast = timing {
+            setup += " --timing fast";
+        }
+        screen.step("running baton setup");
+        lab.shell(Node::FIRST, &setup)?;
+        sql::make_administrator(lab)?;
+        Fixture::find(screen, lab)
+    }
+
+    /// Takes a cluster whose configuration was loaded by hand.
+    pub(crate) fn configured_by_hand(screen: &'a Screen, lab: &'a Lab) -> Result<Fixture<'a>> {
+        let primary = screen.wait("waiting for a primary", WHOLE, || sql::make_administrator(lab))?;
+        lab.exec(primary, &[lab.family().client(), "--execute", sql::APP])?;
+        Fixture::find(screen, lab)
+    }
+
+    /// Takes the cluster that an earlier fixture left.
+    pub(crate) fn find(screen: &'a Screen, lab: &'a Lab) -> Result<Fixture<'a>> {
+        let mut fixture = Fixture {
+            screen,
+            lab,
+            pace: Pace::Light,
+            next_writer: 0,
+            primary: None,
+        };
+        let primary = fixture.whole()?;
+        let last: u32 = sql::ask(&mut sql::visit(lab, primary, Account::App)?, primary, LAST_WRITER)?;
+        fixture.next_writer = last + IDENTITIES;
+        fixture.primary = Some(primary);
+        Ok(fixture)
+    }
+
+    /// Waits until nothing is missing. Returns the primary.
+    pub(crate) fn whole(&self) -> Result<Node> {
+        self.screen.wait("waiting for a healthy cluster", WHOLE, || {
+            let (primary, view) = health::whole(self.lab)?;
+            // It is shown until an administrator has read it.
+            if !view.failures.is_empty() {
+                self.lab.exec_anywhere(&["crm_resource", "--cleanup"])?;
+            }
+            view.left_over(self.lab).map_or(Ok(primary), Err)
+        })
+    }
+
+    /// Runs a scenario as a test.
+    pub(crate) fn check(&mut self, scenario: &'static Scenario) -> Result<()> {
+        let report = self.run(scenario)?;
+        if !report.broken().is_empty() {
+            return Err(report.told(self.screen));
+        }
+        self.screen.say(&report.summary());
+        Ok(())
+    }
+
+    pub(crate) fn run(&mut self, scenario: &'static Scenario) -> Result<Report> {
+        let began = Instant::now();
+        let primary = match self.primary.take() {
+            Some(primary) => primary,
+            None => self.whole()?,
+        };
+        let baseline = Baseline::of(self.lab)?;
+        let first = self.next_writer;
+        self.next_writer += IDENTITIES;
+        let mut run = Run::begin(self, scenario, primary, first);
+        self.screen.linger("clients are writing", AROUND);
+        let mut problems = Vec::new();
+        // What the script did not reach is not waited for.
+        problems.extend(run.perform().and_then(|()| run.replicating()).err());
+        pause(AROUND);
+        let end = Instant::now();
+        let outcome = run.finish()?;
+        let (heard, mark) = (&outcome.heard, outcome.mark);
+        let limit = if problems.is_empty() { CATCH_UP } else { BROKEN };
+        if problems.is_empty() {
+            match self.whole() {
+                Ok(primary) => self.primary = Some(primary),
+                Err(problem) => problems.push(problem),
+            }
+        }
+        problems.extend(verify::catch_up(self.lab, limit).err());
+        if problems.is_empty() {
+            problems.extend(baseline.require_unchanged(self.lab).err());
+        }
+        let verdict = verify::verify(self.lab, &heard.acknowledged);
+        let verdict = verdict.map_err(|problem| problems.push(problem)).ok();
+        let gap = outcome.gap(end);
+        let mut entries = failures(mark, &heard.failures);
+        entries.extend(gap.into_iter().flat_map(|gap| told_of(mark, gap)));
+        entries.extend(outcome.steps);
+        let mut report = Report {
+            scenario,
+            began: mark.day_time,
+            took: began.elapsed(),
+            gap: gap.map(writer::Gap::length),
+            acknowledged: heard.acknowledged.len(),
+            rate: heard.rate_before(mark.instant),
+            verdict,
+            two_writable: witness::moments_with_two(&outcome.samples),
+            reign: outcome.reign,
+            entries,
+            problems,
+            timed: outcome.timed,
+            predictions_confirmed: outcome.predictions_confirmed,
+        };
+        // The demo shows every timeline.
+        if self.pace == Pace::SteadyLoad || !report.broken().is_empty() {
+            let (entries, unread) = timeline::gather(self.lab, mark);
+            report.entries.extend(entries);
+            report.problems.extend(unread);
+        }
+        report.entries.sort_by_key(|entry| entry.at);
+        Ok(report)
+    }
+}
+
+fn told_of(mark: Mark, gap: writer::Gap) -> [Entry; 2] {
+    [
+        Entry::of_client(mark, gap.from, LAST_WRITE),
+        Entry::of_client(mark, gap.to, FIRST_WRITE),
+    ]
+}
+
+/// What clients were told instead of an acknowledgement: each error when it first came.
+fn failures(mark: Mark, failures: &[(Instant, String)]) -> Vec<Entry> {
+    let mut told: Vec<(Instant, &str, usize)> = Vec::new();
+    for (at, error) in failures.iter().filter(|(at, _)| *at >= mark.instant) {
+        match told.iter_mut().find(|(_, known, _)| known == error) {
+            Some((_, _, times)) => *times += 1,
+            None => told.push((*at, error, 1)),
+        }
+    }
+    told.into_iter()
+        .map(|(at, error, times)| Entry::of_client(mark, at, &format!("{error} (the first of {times})")))
+        .collect()
+}

@@ -1,0 +1,51 @@
+//! The command line of everything but the tests, whose command line is libtest's.
+
+use clap::Parser;
+use lab::Lab;
+
+use crate::scenarios::{self, Scenario};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Purpose {
+    /// Show scenarios with their timelines
+    Demo,
+    /// Compare the clients' pause with each scenario's bound
+    Bench,
+    /// Run scenarios and administrators' commands in random order
+    Soak,
+}
+
+impl Purpose {
+    pub(crate) const WORDS: [&str; 3] = ["demo", "bench", "soak"];
+}
+
+/// Runs scenarios in the lab that LAB_NAME, LAB_SUBNET, LAB_FLAVOUR and LAB_SIZE describe.
+#[derive(Parser)]
+pub(crate) struct Options {
+    pub(crate) purpose: Purpose,
+    /// Default: four for the demo, otherwise all that suit the lab
+    #[arg(value_name = "SCENARIO", value_parser = scenarios::named)]
+    pub(crate) named: Vec<&'static Scenario>,
+    /// Leave the lab running at the end
+    #[arg(long)]
+    pub(crate) keep: bool,
+    /// For bench: the runs of each scenario, of which the median counts
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    pub(crate) repeat: u8,
+    /// For soak: the number of scenarios, and of commands
+    #[arg(long, default_value_t = 100)]
+    pub(crate) faults: usize,
+    /// For soak: repeats the order of an earlier run
+    #[arg(long)]
+    pub(crate) seed: Option<u64>,
+}
+
+impl Options {
+    /// Those that were named, or else all that suit the lab.
+    pub(crate) fn scenarios(&self, lab: &Lab) -> Vec<&'static Scenario> {
+        if !self.named.is_empty() {
+            return self.named.clone();
+        }
+        scenarios::all().filter(|it| it.suits(lab.shape())).collect()
+    }
+}

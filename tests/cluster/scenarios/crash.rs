@@ -1,0 +1,81 @@
+//! The primary's server dies or hangs, or its node loses power.
+
+use lab::Fault::{Freeze, Kill, PowerOff};
+
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{APrimary, NewPrimary};
+use crate::script::Step::{Expect, Hit, Measure, Pause, Resume};
+use crate::script::Who::{Primary, Successor};
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "server-killed",
+        story: "SIGKILL to the primary's server",
+        runs: &[
+            test(MARIADB, 2),
+            test(MYSQL_8_4, 3),
+            release(MARIADB, 3),
+            release(MYSQL_9, 2),
+            release(MYSQL_8_0, 2),
+            release(DEBIAN_12, 2),
+        ],
+        bound: 5,
+        script: &[Hit(Primary, Kill), Expect(NewPrimary)],
+    },
+    Scenario {
+        name: "server-frozen",
+        story: "SIGSTOP to the primary's server",
+        runs: &[
+            test(MARIADB, 2),
+            release(MYSQL_8_4, 3),
+            release(MYSQL_8_0, 2),
+            release(DEBIAN_12, 2),
+        ],
+        bound: 8,
+        script: &[Hit(Primary, Freeze), Expect(NewPrimary)],
+    },
+    Scenario {
+        name: "power-off",
+        story: "the primary's node loses power",
+        runs: &[
+            test(MYSQL_8_4, 3),
+            release(MARIADB, 2),
+            release(MARIADB, 3),
+            release(MYSQL_9, 2),
+            release(MYSQL_8_0, 2),
+            release(DEBIAN_12, 2),
+        ],
+        bound: 12,
+        script: &[Hit(Primary, PowerOff), Expect(NewPrimary)],
+    },
+    Scenario {
+        // The third one serves when the first is back: commits wait for a replica.
+        name: "two-servers-killed",
+        story: "the new primary's server is killed as soon as it serves",
+        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
+        bound: 8,
+        script: &[
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            Hit(Successor, Kill),
+            Expect(NewPrimary),
+        ],
+    },
+    Scenario {
+        // Nothing new in the history of a primary: positions must be right all the same.
+        name: "two-servers-killed-without-writes",
+        story: "two primaries are killed, nobody writes meanwhile",
+        runs: &[release(MARIADB, 3)],
+        bound: 8,
+        script: &[
+            Pause,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            Hit(Successor, Kill),
+            Expect(NewPrimary),
+            Measure,
+            Resume,
+            Expect(APrimary),
+        ],
+    },
+];

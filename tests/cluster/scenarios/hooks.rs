@@ -1,0 +1,100 @@
+//! The veto of a pre-promote hook.
+
+use lab::Fault::Kill;
+use lab::family::{Words, both};
+
+use super::{MARIADB, Scenario, release, test};
+use crate::script::Expect::{APrimary, Nobody, PrimaryOn, Prints, Verdict, Whole};
+use crate::script::Step::{self, CleanUp, Cluster, Expect, Hit, Measure, Shell};
+use crate::script::Who::{Primary, Replica, Sibling};
+
+/// A hook that vetoes while /run/veto exists.
+const INSTALL: Words = both(
+    "printf '#!/bin/sh\\necho storage is degraded\\ntest ! -e /run/veto\\n' >/etc/veto-hook && chmod 755 /etc/veto-hook && \
+     touch /run/veto",
+);
+const ALLOW: Words = both("rm /run/veto");
+const SET: Step = Cluster(
+    "crm_resource --resource db --set-parameter pre_promote_hook --parameter-value /etc/veto-hook && crm_resource --wait",
+);
+const UNSET: Step = Cluster("crm_resource --resource db --delete-parameter pre_promote_hook");
+const REASON: &str = "/etc/veto-hook exited with status 1: storage is degraded";
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "pair-hook-veto",
+        story: "the hook vetoes on both nodes: a switchover is reverted, and a failover waits until the hook allows it",
+        runs: &[test(MARIADB, 2)],
+        bound: 15,
+        script: &[
+            Shell(Primary, INSTALL),
+            Shell(Replica, INSTALL),
+            SET,
+            Shell(Primary, both("baton switchover --yes >/tmp/switchover; test $? = 1")),
+            Expect(Prints(
+                Primary,
+                "cat /tmp/switchover",
+                &[
+                    both("{replica} was not promoted: vetoed"),
+                    both(REASON),
+                    both("{primary} is primary"),
+                ],
+            )),
+            Expect(Verdict(&[r#""service":"available""#, r#""successors":[]"#, REASON])),
+            Hit(Primary, Kill),
+            Expect(Verdict(&[
+                r#""service":"no-primary""#,
+                r#""outcome":"impossible""#,
+                REASON,
+                "BATON_NODE={replica}",
+                "BATON_NODE={primary}",
+            ])),
+            Expect(Nobody(1)),
+            Expect(Prints(
+                Primary,
+                "baton explain {replica}",
+                &[both("promotion vetoed"), both(REASON)],
+            )),
+            Measure,
+            Shell(Replica, ALLOW),
+            Expect(PrimaryOn(Replica)),
+            CleanUp,
+            UNSET,
+        ],
+    },
+    Scenario {
+        name: "hook-veto-other-node",
+        story: "the hook is missing on one replica: doctor says so, a switchover to it fails, and a failover avoids it",
+        runs: &[release(MARIADB, 3)],
+        bound: 6,
+        script: &[
+            Shell(Primary, INSTALL),
+            Shell(Sibling, INSTALL),
+            Shell(Sibling, ALLOW),
+            Shell(Replica, both("rm --force /etc/veto-hook")),
+            SET,
+            Expect(Prints(
+                Replica,
+                "baton doctor --here",
+                &[both("/etc/veto-hook cannot run: the file does not exist")],
+            )),
+            Shell(Primary, both("baton switchover {replica} --yes; test $? = 1")),
+            Expect(APrimary),
+            Expect(Whole),
+            Shell(
+                Primary,
+                both("baton switchover {sibling} --yes; baton status | grep '^{sibling} is primary'"),
+            ),
+            Expect(PrimaryOn(Sibling)),
+            Shell(Primary, both("rm /run/veto && touch /etc/veto-hook")),
+            Expect(Verdict(&[
+                r#""successors":["{primary}"]"#,
+                "the last promotion was vetoed",
+            ])),
+            Hit(Sibling, Kill),
+            Expect(PrimaryOn(Primary)),
+            CleanUp,
+            UNSET,
+        ],
+    },
+];

@@ -1,0 +1,147 @@
+//! The fault scenarios, as data: what goes wrong, and what must happen then. A new one is one entry in the file of its topic.
+//!
+//! Besides what its script expects, every scenario ends with the same checks: all nodes are back and replicate; every
+//! acknowledged write is on every node, and all tables have the same checksums; two servers were never writable together; and
+//! the CIB and the server settings are as before. A node that was hit may be quarantined for commits that were never
+//! acknowledged; then it is rebuilt.
+
+mod acks;
+mod addresses;
+mod applier;
+mod boot;
+mod by_hand;
+mod commands;
+mod crash;
+mod daemons;
+mod demotion;
+mod disk;
+mod doctor;
+mod errant;
+mod fencing;
+mod hooks;
+mod interrupted;
+mod load;
+mod operated;
+mod outage;
+mod pair;
+mod partition;
+mod purged;
+mod rebuild;
+mod restart;
+mod status;
+mod tls;
+mod upgrade;
+mod voter;
+mod watcher;
+
+use std::time::Duration;
+
+use lab::{Flavour, Shape};
+
+use crate::script::Step::{self, Cluster};
+
+/// What goes wrong, and what must happen.
+pub(crate) struct Scenario {
+    /// Plain words with hyphens.
+    pub(crate) name: &'static str,
+    /// One line that describes it.
+    pub(crate) story: &'static str,
+    /// Each of these is a test.
+    pub(crate) runs: &'static [(Tier, Shape)],
+    /// For `make bench`: the longest pause of the clients with `--timing fast`, in seconds. It counts from the beginning of the
+    /// script, or from its `Measure`.
+    pub(crate) bound: u64,
+    pub(crate) script: &'static [Step],
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tier {
+    /// `make test`.
+    Test,
+    /// `make release-check`.
+    Release,
+}
+
+const MARIADB: Flavour = Flavour::Trixie;
+const DEBIAN_12: Flavour = Flavour::Bookworm;
+const MYSQL_8_0: Flavour = Flavour::MySql80;
+const MYSQL_8_4: Flavour = Flavour::MySql84;
+const MYSQL_9: Flavour = Flavour::Sid;
+
+const fn test(flavour: Flavour, nodes: u8) -> (Tier, Shape) {
+    (Tier::Test, Shape { flavour, nodes })
+}
+
+const fn release(flavour: Flavour, nodes: u8) -> (Tier, Shape) {
+    (Tier::Release, Shape { flavour, nodes })
+}
+
+impl Scenario {
+    pub(crate) fn bound(&self) -> Duration {
+        Duration::from_secs(self.bound)
+    }
+
+    /// Whether it is tested on so many nodes, with this family of servers.
+    pub(crate) fn suits(&self, lab: Shape) -> bool {
+        let is_alike = |shape: &Shape| shape.nodes == lab.nodes && shape.flavour.family() == lab.flavour.family();
+        self.runs.iter().any(|(_, shape)| is_alike(shape))
+    }
+}
+
+const TOPICS: &[&[Scenario]] = &[
+    crash::SCENARIOS,
+    watcher::SCENARIOS,
+    daemons::SCENARIOS,
+    demotion::SCENARIOS,
+    operated::SCENARIOS,
+    doctor::SCENARIOS,
+    by_hand::SCENARIOS,
+    commands::SCENARIOS,
+    status::SCENARIOS,
+    hooks::SCENARIOS,
+    applier::SCENARIOS,
+    rebuild::SCENARIOS,
+    interrupted::SCENARIOS,
+    restart::SCENARIOS,
+    acks::SCENARIOS,
+    partition::SCENARIOS,
+    outage::SCENARIOS,
+    errant::SCENARIOS,
+    purged::SCENARIOS,
+    boot::SCENARIOS,
+    tls::SCENARIOS,
+    load::SCENARIOS,
+    disk::SCENARIOS,
+    fencing::SCENARIOS,
+    addresses::SCENARIOS,
+    pair::SCENARIOS,
+    voter::SCENARIOS,
+    upgrade::SCENARIOS,
+    upgrade::WITH_OLD_BUILD,
+];
+
+/// A node that was fenced boots again; while this is off, it does so only when the script says so.
+const FENCED_NODES_STAY_OFF: Step = Cluster("crm_attribute --name stonith-action --update off");
+const FENCED_NODES_REBOOT: Step = Cluster("crm_attribute --name stonith-action --delete");
+
+/// Fencing begins only after so many seconds, as a management board's may take.
+const SLOW_FENCING: Step = Cluster("crm_resource --resource fence --set-parameter delay --parameter-value 6");
+const QUICK_FENCING: Step = Cluster("crm_resource --resource fence --delete-parameter delay");
+
+/// What a monitor asks for where a server runs with other settings than the resource has.
+pub(crate) const RESTART_DATABASE: Step = Cluster("crm_resource --restart --resource db-clone >/dev/null");
+
+/// The replica's server is stopped, and nobody else's.
+const KEEP_REPLICA_AWAY: Step = Step::KeepAway(crate::script::Who::Replica);
+const LET_REPLICA_COME: Step = Cluster("crm_resource --clear --resource db-clone --node {replica}");
+
+pub(crate) fn all() -> impl Iterator<Item = &'static Scenario> {
+    TOPICS.iter().copied().flatten()
+}
+
+pub(crate) fn named(name: &str) -> lab::Result<&'static Scenario> {
+    let found = all().find(|scenario| scenario.name == name);
+    found.ok_or_else(|| {
+        format!("there is no scenario {name}: `cargo nextest list --test cluster --run-ignored all` names them")
+    })
+}

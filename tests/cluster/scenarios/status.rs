@@ -1,0 +1,263 @@
+//! Faults that stop no server. Every node must name the cause, and the commands that it prints must help.
+
+use lab::Fault::{Kill, PowerOff, PowerOn};
+use lab::family::{Words, both};
+
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_4, Scenario, release};
+use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, PrimaryOn, Prints, Verdict, Whole};
+use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Leave, Measure, Session, Shell, Sql, Write};
+use crate::script::Who::{Primary, Replica, Sibling, Successor};
+use crate::statements::typed;
+
+const FINE: Step = Expect(Verdict(&[r#""state":"fine""#, r#""outcome":"lossless""#]));
+const BLOCKED: &str = r#""service":"commits-blocked""#;
+const CRITICAL: &str = r#""state":"critical""#;
+const DEGRADED: &str = r#""state":"degraded""#;
+const HOLD_APPLIER: Words = both("LOCK TABLES app.writes READ");
+
+pub(super) const MISTYPE: Words = both("printf '[mysqld]\\nmax_conections = 5\\n' >/etc/mysql/conf.d/typo.cnf");
+pub(super) const CORRECT: Words = both("rm /etc/mysql/conf.d/typo.cnf");
+pub(super) const UNKNOWN_VARIABLE: &str = "unknown variable 'max_conections=5'";
+
+const ROOT_WITH_PASSWORD: Words = Words {
+    mariadb: "ALTER USER root@localhost IDENTIFIED BY 'new'",
+    mysql: "ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'new'",
+};
+const ROOT_BY_SOCKET: Words = Words {
+    mariadb: "ALTER USER root@localhost IDENTIFIED VIA unix_socket",
+    mysql: "ALTER USER root@localhost IDENTIFIED WITH auth_socket",
+};
+const STORE_PASSWORD: Words = both("echo new | sh -c \"$(baton status | grep '^ *install ')\"");
+const FORGET_PASSWORD: Words = both("rm /etc/baton/admin.password");
+
+/// A promotion needs RELOAD to remove the replica's source, and a monitor does not.
+const LIMITED_ADMIN: Words = typed!(
+    "CREATE USER limited@localhost; GRANT ALL ON *.* TO limited@localhost; REVOKE RELOAD ON *.* FROM limited@localhost"
+);
+
+/// Only the server's own connections, so that `baton status` still works there.
+const REJECT_REPLICATION: Words = both(
+    "nft 'table inet broken { chain out { type filter hook output priority 0; \
+     meta skuid mysql tcp dport 3306 reject with tcp reset; }; }'",
+);
+const DROP_ACKNOWLEDGEMENTS: Words = both(
+    "nft 'table inet broken { chain out { type filter hook output priority 0; meta skuid mysql tcp dport 3306 drop; }; }'",
+);
+const RESTORE_NETWORK: Words = both("nft delete table inet broken");
+
+const BIG_TABLE: Words = both(
+    "CREATE TABLE app.big (id INT PRIMARY KEY) AS SELECT ROW_NUMBER() OVER () AS id, 0 AS k FROM \
+     (SELECT 1 FROM information_schema.COLUMNS a, information_schema.COLUMNS b LIMIT 65536) AS many",
+);
+const ENDLESS_TRANSACTION: Words = Words {
+    mariadb: "({ echo 'BEGIN;'; yes 'UPDATE big SET k = k + 1;'; } | mariadb app) >/dev/null 2>&1 &",
+    mysql: "({ echo 'BEGIN;'; yes 'UPDATE big SET k = k + 1;'; } | mysql app) >/dev/null 2>&1 &",
+};
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "status-locks",
+        story: "a global read lock on the primary blocks commits; dumps on the replicas do not prevent a failover",
+        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
+        bound: 15,
+        script: &[
+            Session(Primary, both("FLUSH TABLES WITH READ LOCK")),
+            Expect(Verdict(&[CRITICAL, BLOCKED, "a lock blocks all writes", "PROCESSLIST"])),
+            Leave,
+            Session(Replica, HOLD_APPLIER),
+            Session(Sibling, HOLD_APPLIER),
+            Expect(Verdict(&[
+                DEGRADED,
+                r#"PROCESSLIST'","node":"{replica}""#,
+                r#"PROCESSLIST'","node":"{sibling}""#,
+                "the applier is waiting for a lock",
+                r#""outcome":"lossless""#,
+            ])),
+            Measure,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            Leave,
+        ],
+    },
+    Scenario {
+        name: "status-admin-refused",
+        story: "root gets a password: every node says that a failover is impossible, and its commands make one possible",
+        runs: &[release(MARIADB, 3)],
+        bound: 5,
+        script: &[
+            Sql(Primary, ROOT_WITH_PASSWORD),
+            Expect(Verdict(&[
+                DEGRADED,
+                r#""outcome":"impossible""#,
+                "Access denied for user 'root'",
+            ])),
+            Shell(Primary, STORE_PASSWORD),
+            Shell(Replica, STORE_PASSWORD),
+            Shell(Sibling, STORE_PASSWORD),
+            Shell(
+                Replica,
+                both("sh -c \"$(baton status | grep '^ *crm_resource .* admin_password_file')\""),
+            ),
+            FINE,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            CleanUp,
+            Expect(Whole),
+            Sql(Successor, ROOT_BY_SOCKET),
+            Cluster("crm_resource --resource db --delete-parameter admin_password_file"),
+            FINE,
+            Shell(Primary, FORGET_PASSWORD),
+            Shell(Replica, FORGET_PASSWORD),
+            Shell(Sibling, FORGET_PASSWORD),
+        ],
+    },
+    Scenario {
+        name: "status-promotion-fails",
+        story: "the agent's account lacks a privilege that only a promotion needs, and the primary is lost",
+        runs: &[release(MARIADB, 3)],
+        bound: 15,
+        script: &[
+            FENCED_NODES_STAY_OFF,
+            Shell(Primary, LIMITED_ADMIN),
+            Expect(CaughtUp(Replica)),
+            Expect(CaughtUp(Sibling)),
+            Cluster("crm_resource --resource db --set-parameter admin_user --parameter-value limited"),
+            Hit(Primary, PowerOff),
+            Expect(Prints(
+                Replica,
+                "baton status",
+                &[
+                    both("its promotion keeps failing"),
+                    both("RELOAD privilege"),
+                    both("baton doctor"),
+                ],
+            )),
+            Expect(Prints(Replica, "baton doctor", &[both("GRANT RELOAD")])),
+            Measure,
+            Cluster("crm_resource --resource db --delete-parameter admin_user"),
+            Expect(NewPrimary),
+            Expect(Prints(
+                Replica,
+                "baton history 1",
+                &[
+                    both("{primary} -> {successor} promoted at attempt"),
+                    both("0 ms node loss detected"),
+                ],
+            )),
+            CleanUp,
+            Sql(Successor, both("DROP USER limited@localhost")),
+            FENCED_NODES_REBOOT,
+            Hit(Primary, PowerOn),
+        ],
+    },
+    Scenario {
+        name: "status-connection-fails",
+        story: "one replica cannot connect, then the acknowledgements of the other one are lost",
+        runs: &[release(MARIADB, 3)],
+        bound: 10,
+        script: &[
+            Shell(Sibling, REJECT_REPLICATION),
+            Expect(Verdict(&[
+                DEGRADED,
+                "cannot connect to {primary}: error 2003",
+                "--host={primary}",
+            ])),
+            Shell(Replica, DROP_ACKNOWLEDGEMENTS),
+            Expect(Verdict(&[CRITICAL, BLOCKED, "waiting for a semi-sync replica"])),
+            Measure,
+            Shell(Replica, RESTORE_NETWORK),
+            Shell(Sibling, RESTORE_NETWORK),
+            Expect(APrimary),
+            FINE,
+        ],
+    },
+    Scenario {
+        name: "status-mistyped-setting",
+        story: "a replica's option file has a typo: doctor and restart find it beforehand, and status after a crash",
+        runs: &[release(MARIADB, 3)],
+        bound: 3,
+        script: &[
+            Shell(Replica, MISTYPE),
+            Expect(Prints(Replica, "baton doctor --here", &[both(UNKNOWN_VARIABLE)])),
+            Expect(Prints(
+                Primary,
+                "baton restart --yes",
+                &[
+                    both(UNKNOWN_VARIABLE),
+                    both("No server was stopped"),
+                    both("exit status 1"),
+                ],
+            )),
+            Hit(Replica, Kill),
+            Expect(Verdict(&[DEGRADED, UNKNOWN_VARIABLE, "crm_resource --cleanup"])),
+            Expect(Prints(Primary, "baton unstandby {replica}", &[both(UNKNOWN_VARIABLE)])),
+            Shell(Replica, CORRECT),
+            Shell(
+                Primary,
+                both("sh -c \"$(baton status | grep '^ *crm_resource --cleanup')\""),
+            ),
+            FINE,
+        ],
+    },
+    Scenario {
+        name: "switchover-refused",
+        story: "the other nodes could not log in to the target, or it has purged what one of them needs",
+        runs: &[release(MARIADB, 3)],
+        bound: 3,
+        script: &[
+            Sql(Primary, both("ALTER USER baton_replica@'%' ACCOUNT LOCK")),
+            Expect(Verdict(&[
+                DEGRADED,
+                r#""outcome":"unknown""#,
+                "rejects the replication account",
+            ])),
+            Expect(Prints(
+                Replica,
+                "baton switchover {replica} --yes",
+                &[both("the other nodes cannot log in there"), both("exit status 1")],
+            )),
+            Sql(Primary, both("ALTER USER baton_replica@'%' ACCOUNT UNLOCK")),
+            Session(Sibling, HOLD_APPLIER),
+            Write(1),
+            Sql(Replica, both("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS")),
+            Write(2),
+            Baton(Primary, "switchover {replica} --dry-run"),
+            Sql(Replica, both("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")),
+            Expect(Prints(
+                Primary,
+                "baton switchover {replica} --dry-run",
+                &[
+                    both("purged binary logs that {sibling} still needs"),
+                    both("exit status 1"),
+                ],
+            )),
+            Leave,
+            Expect(CaughtUp(Sibling)),
+            Baton(Primary, "switchover {replica} --dry-run"),
+        ],
+    },
+    Scenario {
+        name: "switchover-open-transaction",
+        story: "a client is in the middle of a large transaction, which slows the demotion down",
+        runs: &[release(MARIADB, 3)],
+        bound: 10,
+        script: &[
+            Sql(Primary, BIG_TABLE),
+            Expect(CaughtUp(Replica)),
+            Shell(Primary, ENDLESS_TRANSACTION),
+            Write(20),
+            Baton(
+                Primary,
+                "switchover {replica} --yes >/tmp/switchover || { cat /tmp/switchover; false; }",
+            ),
+            Expect(Prints(
+                Primary,
+                "cat /tmp/switchover",
+                &[both("{replica} is primary: writes paused")],
+            )),
+            Expect(PrimaryOn(Replica)),
+            CleanUp,
+            Sql(Successor, both("DROP TABLE app.big")),
+        ],
+    },
+];

@@ -1,0 +1,166 @@
+//! Upgrades of baton, mixed versions, and unreadable state.
+
+use lab::Fault::Kill;
+use lab::family::{Words, both};
+
+use super::{MARIADB, Scenario, release};
+use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Nobody, Prints};
+use crate::script::Step::{self, Baton, Cluster, Expect, Hit, Measure, Shell};
+use crate::script::Who::{Primary, Replica, Sibling, Successor};
+
+const NEW: Words = both("cd /usr/sbin && cp baton.new baton.next && mv baton.next baton");
+const OLD: Words = both("cd /usr/sbin && cp baton.old baton.next && mv baton.next baton");
+const NOTE_SERVER: Words = both("pgrep --exact 'mariadbd|mysqld' >/run/server-before");
+const SAME_SERVER: Words = both("pgrep --exact 'mariadbd|mysqld' | cmp - /run/server-before");
+const NO_FAILURES: Step = Cluster("crm_mon --output-as=xml >/run/status.xml && ! grep '<failure ' /run/status.xml");
+const SAFE: Step = Expect(Prints(
+    Successor,
+    "baton status",
+    &[both("A failover now loses nothing"), both("exit status 0")],
+));
+const PROVEN: Step = Expect(Prints(Successor, "baton history 1", &[both("; nothing was lost")]));
+
+/// `upgrades.rs` starts the old cluster and puts both builds on its nodes.
+pub(super) const WITH_OLD_BUILD: &[Scenario] = &[
+    Scenario {
+        name: "upgrade-node-by-node",
+        story: "baton is upgraded node by node without a restart, then the primary's server is killed",
+        runs: &[],
+        bound: 5,
+        script: &[
+            Shell(Replica, NOTE_SERVER),
+            Shell(Sibling, NOTE_SERVER),
+            Shell(Primary, NOTE_SERVER),
+            Shell(Replica, NEW),
+            Expect(NoFailover(3)),
+            Expect(Prints(Replica, "baton status", &[both("{replica} replica yes")])),
+            Shell(Sibling, NEW),
+            Expect(NoFailover(3)),
+            Expect(Prints(Sibling, "baton status", &[both("{sibling} replica yes")])),
+            Shell(Primary, NEW),
+            Expect(NoFailover(5)),
+            SAFE,
+            NO_FAILURES,
+            Shell(Replica, SAME_SERVER),
+            Shell(Sibling, SAME_SERVER),
+            Shell(Primary, SAME_SERVER),
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            PROVEN,
+        ],
+    },
+    Scenario {
+        name: "failover-to-new-build",
+        story: "the server of a primary with the old build is killed; the replicas have the new one",
+        runs: &[],
+        bound: 5,
+        script: &[
+            Shell(Primary, OLD),
+            Shell(Replica, NEW),
+            Shell(Sibling, NEW),
+            Expect(NoFailover(8)),
+            Expect(Prints(Replica, "baton status", &[both("exit status 0")])),
+            NO_FAILURES,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            PROVEN,
+        ],
+    },
+    Scenario {
+        name: "failover-to-old-build",
+        story: "the server of a primary with the new build is killed; the replicas have the old one",
+        runs: &[],
+        bound: 5,
+        script: &[
+            Shell(Primary, NEW),
+            Shell(Replica, OLD),
+            Expect(NoFailover(8)),
+            Shell(Sibling, OLD),
+            Expect(NoFailover(8)),
+            Expect(Prints(Replica, "baton status", &[both("exit status 0")])),
+            NO_FAILURES,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            PROVEN,
+        ],
+    },
+];
+
+const TRUNCATE_RECORD: Words = both("truncate --size 40 /var/lib/baton/db/record.json");
+const CORRUPT_EPOCH: &str = "crm_attribute --type crm_config --set-name baton --name baton-db-epoch --update '{\"num'";
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "records-unreadable",
+        story: "the records of all nodes are truncated, probed and repaired, then the primary's server is killed",
+        runs: &[release(MARIADB, 3)],
+        bound: 5,
+        script: &[
+            Shell(Primary, NOTE_SERVER),
+            Shell(Primary, TRUNCATE_RECORD),
+            Shell(Replica, TRUNCATE_RECORD),
+            Shell(Sibling, TRUNCATE_RECORD),
+            Cluster("crm_resource --refresh --resource db --force"),
+            Expect(NoFailover(8)),
+            Expect(Prints(
+                Replica,
+                "baton status",
+                &[
+                    both("/var/lib/baton/db/record.json is unreadable"),
+                    both("A failover now is impossible"),
+                    both("baton repair {primary}"),
+                    both("baton repair {replica}"),
+                ],
+            )),
+            Baton(Primary, "repair {primary} --yes"),
+            Baton(Replica, "repair {replica} --yes"),
+            Baton(Sibling, "repair {sibling} --yes"),
+            SAFE,
+            NO_FAILURES,
+            Shell(Primary, SAME_SERVER),
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            PROVEN,
+        ],
+    },
+    Scenario {
+        name: "epoch-unreadable",
+        story: "the epoch is corrupted while there is no primary; the printed commands lead to one",
+        runs: &[release(MARIADB, 3)],
+        bound: 5,
+        script: &[
+            Cluster("crm_resource --resource db-clone --meta --set-parameter target-role --parameter-value Stopped"),
+            Expect(Prints(
+                Primary,
+                "crm_resource --locate --resource db-clone",
+                &[both("NOT running")],
+            )),
+            Cluster(CORRUPT_EPOCH),
+            Cluster("crm_resource --resource db-clone --meta --delete-parameter target-role"),
+            Expect(Prints(
+                Replica,
+                "crm_resource --locate --resource db-clone",
+                &[both("n1"), both("n2"), both("n3")],
+            )),
+            Expect(Nobody(5)),
+            NO_FAILURES,
+            Expect(Prints(
+                Replica,
+                "baton status",
+                &[both("baton-db-epoch is unreadable"), both("baton repair n")],
+            )),
+            Baton(Replica, "repair {replica} --yes"),
+            Expect(Prints(Sibling, "baton status", &[both("baton accept-loss")])),
+            Expect(Nobody(5)),
+            Baton(Sibling, "accept-loss --lost {replica}"),
+            Measure,
+            Expect(APrimary),
+            SAFE,
+            Expect(Prints(
+                Successor,
+                "baton history 1",
+                &[both("transactions may have been lost")],
+            )),
+        ],
+    },
+];

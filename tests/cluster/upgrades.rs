@@ -1,0 +1,56 @@
+//! Upgrades serving clusters of earlier releases, node by node under load, and fails them over. They are configured from their
+//! own `crm-examples/`.
+
+use std::path::PathBuf;
+
+use lab::screen::Screen;
+use lab::{Lab, Result};
+
+use crate::fixture::Fixture;
+use crate::scenarios;
+
+/// Reads the new build from standard input. /usr/sbin moves to a tmpfs: rename is not atomic on some container file systems.
+const PROVIDE_BUILDS: &str = r#"set -e
+    memory=$(mktemp --directory)
+    mount --types tmpfs --options mode=755 tmpfs "$memory"
+    cp --archive /usr/sbin "$memory"
+    mount --bind "$memory/sbin" /usr/sbin
+    cp /usr/sbin/baton /usr/sbin/baton.old
+    cat >/usr/sbin/baton.new
+    chmod 755 /usr/sbin/baton.new"#;
+/// These releases require a synced relay log, and left the applier at the server's defaults.
+const OLD_SETTINGS: &str = "sed --in-place 's/^.*_parallel_.*$/sync_relay_log = 1/' /etc/mysql/*.conf.d/zz-baton.cnf";
+
+pub(crate) struct Release {
+    pub(crate) commit: &'static str,
+    scenarios: &'static [&'static str],
+}
+
+pub(crate) const RELEASES: &[Release] = &[
+    Release {
+        commit: "637981d",
+        scenarios: &["upgrade-node-by-node"],
+    },
+    Release {
+        commit: "962509e",
+        scenarios: &["upgrade-node-by-node", "failover-to-new-build", "failover-to-old-build"],
+    },
+];
+
+impl Release {
+    pub(crate) fn upgrade(&self, screen: &Screen, lab: &Lab) -> Result<()> {
+        let old = PathBuf::from(lab::output(lab.script("tests/old-build", &[self.commit]))?.trim());
+        let new = lab::install::package()?.join("baton");
+        lab.start_pacemaker(&old.join("stage"))?;
+        for node in lab.nodes() {
+            lab.feed(node, PROVIDE_BUILDS, &new)?;
+            lab.shell(node, OLD_SETTINGS)?;
+        }
+        lab.load(&lab.example(&old)?)?;
+        let mut fixture = Fixture::configured_by_hand(screen, lab)?;
+        for name in self.scenarios {
+            fixture.check(scenarios::named(name)?)?;
+        }
+        Ok(())
+    }
+}

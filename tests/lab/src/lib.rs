@@ -1,0 +1,42 @@
+//! Drives the cluster lab (`vagrant/lab`) for the fault scenarios, the setup tests and the benchmarks: one driver, one counting
+//! client and one loss check.
+
+#![allow(
+    clippy::disallowed_methods,
+    reason = "the lab starts programs, waits and reads its settings"
+)]
+
+mod driver;
+pub mod family;
+pub mod health;
+mod inside;
+pub mod install;
+// baton has no library target, so its log reader is compiled here once more.
+#[allow(dead_code, reason = "the lab uses a part of it")]
+#[path = "../../../src/cluster/timeline.rs"]
+mod marks;
+mod node;
+pub mod screen;
+mod shape;
+mod slot;
+pub mod sql;
+pub mod timeline;
+pub mod verify;
+pub mod writer;
+
+pub use driver::{Lab, output, program};
+pub use node::{Fault, Node};
+pub use shape::{Flavour, Shape};
+pub use slot::Slot;
+
+/// An error is a sentence for a person: nothing here acts on its kind.
+pub type Result<T> = std::result::Result<T, String>;
+
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+/// `KEEP=1` leaves a lab running for inspection.
+pub fn wants_to_keep() -> bool {
+    variable("KEEP").is_some_and(|value| value != "0")
+}
