@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Replaces the programs and data of Debian's MySQL with a release from conda-forge. Debian's unit and option files stay.
+# Replaces the programs and data of Debian's MySQL with a release from conda-forge. Debian's option files stay.
 # usage: replace.sh CONDA_PREFIX
 set -Eeuo pipefail
 
@@ -31,6 +31,17 @@ CNF
     printf '[client]\nsocket = /run/mysqld/mysqld.sock\n' >/etc/mysql/conf.d/client.cnf
 }
 
+# This build cannot notify systemd, which Debian's unit waits for.
+adapt_unit() {
+    install -D --mode 644 /dev/stdin /etc/systemd/system/mysql.service.d/conda.conf <<'UNIT'
+[Service]
+Type=forking
+PIDFile=/run/mysqld/mysqld.pid
+ExecStart=
+ExecStart=/usr/sbin/mysqld --daemonize
+UNIT
+}
+
 # With the accounts that Debian's package creates.
 initialize() {
     find /var/lib/mysql /var/log/mysql -mindepth 1 -delete
@@ -51,4 +62,5 @@ SQL
 trap 'cat /var/log/mysql/error.log >&2' ERR
 replace_programs
 set_paths
+adapt_unit
 initialize

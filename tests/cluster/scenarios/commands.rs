@@ -60,7 +60,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "baton-switchover",
         story: "an administrator looks, moves the primary there and back, and reads what happened",
-        runs: &[test(MARIADB, 2), test(MYSQL_8_4, 3), release(MYSQL_9, 2)],
+        runs: &[test(MARIADB, 2), test(MYSQL_9, 3), release(MYSQL_8_4, 3)],
         bound: 5,
         script: &[
             Expect(Prints(
