@@ -10,9 +10,10 @@ use mysql::prelude::Queryable;
 /// Beginnings of the attributes in which baton and Pacemaker keep their state.
 const CLUSTER_STATE: [&str; 3] = ["baton-", "dc-version", "last-lrm-refresh"];
 /// Parts of the names of variables that follow a server's role or its position, or that a rebuild renews.
-const SERVER_STATE: [&str; 11] = [
+const SERVER_STATE: [&str; 12] = [
     "read_only",
     "offline_mode",
+    "event_scheduler",
     "rpl_semi_sync_",
     "gtid_binlog_",
     "gtid_current_pos",
