@@ -214,8 +214,10 @@ pub(crate) fn has_complete_data() -> Result<bool> {
 /// Whether any host has this address. Nearly every host accepts or refuses a connection to the SSH port, and the kernel reports an
 /// unused address as unreachable within 3 s. A timeout therefore means a host behind a firewall.
 pub(crate) fn is_in_use(ip: IpAddr) -> bool {
-    match TcpStream::connect_timeout(&SocketAddr::new(ip, 22), Duration::from_secs(4)) {
+    let seems_used = || match TcpStream::connect_timeout(&SocketAddr::new(ip, 22), Duration::from_secs(4)) {
         Ok(_) => true,
         Err(error) => matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::TimedOut),
-    }
+    };
+    // The kernel reports a free address after 3 s. One late or lost report must not make it look used.
+    seems_used() && seems_used()
 }
