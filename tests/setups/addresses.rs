@@ -240,13 +240,16 @@ fn nodes_join_and_leave_a_cluster_without_a_virtual_ip() {
 
 #[test]
 #[ignore = "release check"]
-fn a_cluster_without_a_virtual_ip_is_adopted() {
+fn a_cluster_with_the_mysql_agent_of_heartbeat_and_no_virtual_ip_is_adopted() {
     let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
-    nodes.run_on_n1(&Vec::from_iter(OTHER_AGENT.lines().filter(|line| !line.contains("vip"))).join("\n"));
+    let agent = OTHER_AGENT
+        .replace("heartbeat:mariadb", "heartbeat:mysql")
+        .replace(r#"node_list="n1 n2""#, "");
+    nodes.run_on_n1(&Vec::from_iter(agent.lines().filter(|line| !line.contains("vip"))).join("\n"));
     nodes.until("n1", "crm_mon --one-shot | grep 'Promoted: . n1'");
     nodes.start_client();
     let told = words(&nodes.run_on_n1(&nodes.setup(2).replace("n1 n2 --address $VIP/24", "--adopt")));

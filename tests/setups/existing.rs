@@ -81,29 +81,12 @@ END"#;
 
 #[test]
 fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted_and_backed_up() {
-    let nodes = adopt(OTHER_AGENT);
-    systemd::return_to_n1(&nodes);
-    backup::check_checksums(&nodes, "mariadb");
-    backup::check_backup_and_restore(&nodes, "mariadb");
-}
-
-#[test]
-#[ignore = "release check"]
-fn a_cluster_with_the_mysql_agent_of_heartbeat_is_adopted() {
-    adopt(
-        &OTHER_AGENT
-            .replace("heartbeat:mariadb", "heartbeat:mysql")
-            .replace(r#"node_list="n1 n2""#, ""),
-    );
-}
-
-fn adopt(configuration: &str) -> Nodes {
     let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
     }
     nodes.until("n1", "crm_mon --one-shot | grep 'Online: . n1 n2'");
-    nodes.run_on_n1(configuration);
+    nodes.run_on_n1(OTHER_AGENT);
     nodes.until("n1", "ip address | grep $VIP");
     nodes.start_client();
     nodes.write_to_vip();
@@ -129,7 +112,9 @@ fn adopt(configuration: &str) -> Nodes {
         .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
         .expect(0);
     a_failover_loses_nothing(&nodes);
-    nodes
+    systemd::return_to_n1(&nodes);
+    backup::check_checksums(&nodes, "mariadb");
+    backup::check_backup_and_restore(&nodes, "mariadb");
 }
 
 /// What keeps replication from starting, or would be lost, unless setup knows of it.

@@ -20,7 +20,7 @@ const OLD_ACCOUNTS: &str =
 
 #[test]
 #[ignore = "release check"]
-fn what_is_old_or_mistyped_stops_nobody() {
+fn a_machine_with_an_old_cluster_and_without_ssh_joins() {
     let nodes = Nodes::start(2, Flavour::Trixie);
     nodes.start_client();
     nodes.sh("n1", OLD_ACCOUNTS).expect(0);
@@ -31,10 +31,10 @@ fn what_is_old_or_mistyped_stops_nobody() {
     let told = nodes.run_on_n1(&format!("{mistyped}; [ $? = 2 ]"));
     assert!(told.contains(r#"parameter "usrname" is not known"#), "{told}");
     assert_eq!(servers(), before, "a server was stopped for nothing");
-    nodes.run_on_n1(&nodes.setup(2));
+    set_up_through_join(&nodes);
     let old = nodes.sh("n1", "crm_attribute --name old --query --quiet").stdout;
     assert_eq!(old, "", "the old configuration came back");
-    nodes.wait_for_writes();
+    a_failover_loses_nothing(&nodes);
 }
 
 /// An agent whose server does not start, in the place of ours.
@@ -92,14 +92,10 @@ pub(super) fn end(nodes: &Nodes) -> String {
     nodes.run_on_n1("cat /tmp/told")
 }
 
-#[test]
-#[ignore = "release check"]
-fn a_machine_without_ssh_joins() {
-    let nodes = Nodes::start(2, Flavour::Trixie);
-    nodes.start_client();
+fn set_up_through_join(nodes: &Nodes) {
     must(nodes.lab.install_package(named("n2")));
     nodes.sh("n2", "rm /root/.ssh/authorized_keys").expect(0);
-    begin_until(&nodes, &nodes.setup(2), "", "Waiting for");
+    begin_until(nodes, &nodes.setup(2), "", "Waiting for");
     let join = nodes.run_on_n1("grep --only-matching 'echo.*baton join n1' /tmp/told");
     for (node, typed, why) in [
         ("n2", join.replace(" |", "0 |"), "this token is mistyped"),
@@ -114,10 +110,9 @@ fn a_machine_without_ssh_joins() {
         assert!(refused.stderr.contains(why), "{refused:#?}");
     }
     nodes.sh("n2", &format!("({join}) >/tmp/told 2>&1 &")).expect(0);
-    let told = end(&nodes);
+    let told = end(nodes);
     eprintln!("{told}{}", nodes.sh("n2", "cat /tmp/told").stdout);
     assert!(told.ends_with("ended with 0\n"));
-    a_failover_loses_nothing(&nodes);
 }
 
 /// Whatever ends the command, the application is served, and the same command goes on.

@@ -53,30 +53,28 @@ pub(super) fn assert_name_resolves_to(nodes: &Nodes, node: &str) {
     );
 }
 
-#[test]
-#[ignore = "release check"]
-fn a_dns_name_follows_the_primary() {
-    let nodes = Nodes::start(2, Flavour::Trixie);
-    nodes.run_on_n1(&nodes.setup(2));
+/// For a cluster of n1 and n2 whose primary is n1. Leaves it so, without a hook.
+pub(super) fn check_failing_hook(nodes: &Nodes) {
     let servers = || ["n1", "n2"].map(|node| nodes.sh(node, "pgrep -x mariadbd").expect(0).stdout);
     let before = servers();
-    install_dns_hook(&nodes);
+    install_dns_hook(nodes);
     assert_eq!(servers(), before, "setting a hook restarts no server");
     nodes.until("n1", "baton status");
-    nodes.lab(&["kill", "n1"]);
-    assert_name_resolves_to(&nodes, "n2");
+    nodes.run_on_n1("baton switchover n2 --yes");
+    assert_name_resolves_to(nodes, "n2");
     nodes.until("n1", "baton status");
 
     // Without the name server, the switchover succeeds, and the command that status prints makes up for the hook.
     nodes.run_on_n1("systemctl stop named && baton switchover n1 --yes && systemctl start named");
     nodes.until("n2", "baton status | grep 'post-promote hook'");
     eprintln!("{}", nodes.sh("n2", "baton status").stdout);
-    assert_name_resolves_to(&nodes, "n2");
+    assert_name_resolves_to(nodes, "n2");
     nodes.run_on_n1("sh -c \"$(baton status | grep BATON_EVENT=)\"");
-    assert_name_resolves_to(&nodes, "n1");
+    assert_name_resolves_to(nodes, "n1");
 
     nodes.sh("n2", "chmod a-x /etc/baton/hooks/dns-update").expect(0);
     let told = nodes.sh("n1", "baton doctor").stdout;
     let warning = "n2: post_promote_hook=/etc/baton/hooks/dns-update cannot run: the file is not executable";
     assert!(words(&told).contains(warning), "{told}");
+    nodes.run_on_n1("crm_resource --resource db --delete-parameter post_promote_hook");
 }

@@ -136,10 +136,9 @@ fn a_server_is_added_and_another_one_leaves() {
     assert!(status.contains(" is primary since"), "{status}");
 }
 
-/// It votes, gets no server, and may leave again.
 #[test]
 #[ignore = "release check"]
-fn a_third_machine_only_votes() {
+fn a_witness_becomes_a_server_and_leaves_and_the_cluster_is_removed() {
     let nodes = Nodes::start(3, Flavour::Trixie);
     nodes.start_client();
     nodes.run_on_n1(&nodes.setup(3).replace(" n3 ", " --witness n3 "));
@@ -164,29 +163,23 @@ fn a_third_machine_only_votes() {
     nodes.wait_for_writes();
     let without = nodes.sh("n1", votes).stdout;
     assert!(without.contains(" 2") && without.contains("2Node"), "{without}");
+    check_removal_and_new_setup(&nodes);
 }
 
-/// There is a way back.
-#[test]
-#[ignore = "release check"]
-fn a_cluster_ends_and_its_servers_go_on() {
-    let nodes = Nodes::start(3, Flavour::Trixie);
-    nodes.start_client();
-    nodes.run_on_n1(&nodes.setup(3));
-    nodes.write_to_vip();
+/// For a cluster of n1 and n2.
+fn check_removal_and_new_setup(nodes: &Nodes) {
+    systemd::return_to_n1(nodes);
     let began = Instant::now();
     nodes.run_on_n1("baton remove --all --yes");
     nodes.wait_for_writes();
     eprintln!("writes interrupted for {:?}", nodes.longest_gap(began));
-    for node in ["n1", "n2", "n3"] {
+    for node in ["n1", "n2"] {
         let left = nodes.sh(node, "pgrep 'corosync|pacemakerd'; systemctl is-enabled mariadb");
         assert_eq!(left.stdout, "enabled\n", "{node}");
     }
-    for node in ["n2", "n3"] {
-        nodes.await_all_writes(node);
-        assert_eq!(nodes.sql(node, "SELECT @@read_only + 0"), "1\n", "{node}");
-    }
-    // And back again: the address is in use, and the replicas are known as such.
-    nodes.run_on_n1(&nodes.setup(3));
+    nodes.await_all_writes("n2");
+    assert_eq!(nodes.sql("n2", "SELECT @@read_only + 0"), "1\n");
+    // The virtual IP is in use now, and n2 is a replica.
+    nodes.run_on_n1(&nodes.setup(2));
     nodes.wait_for_writes();
 }

@@ -116,23 +116,8 @@ fn migrate_master_master(nodes: &Nodes) {
     assert!(waited.trim().parse::<u32>().is_ok(), "{waited}");
     assert_eq!(nodes.sql("n1", notes), "n1,n2\n");
     nodes.run_on_n1(&setup);
-    nodes.sql("n1", "CREATE DATABASE unfiltered");
-    nodes.until("n2", "mariadb unfiltered --execute 'DO 1'");
     check_cluster(nodes);
     assert_eq!(nodes.sql("n2", notes), "n1,n2\n");
-}
-
-#[test]
-#[ignore = "release check"]
-fn a_master_master_pair_becomes_a_cluster() {
-    let nodes = Nodes::start(2, Flavour::Trixie);
-    for node in ["n1", "n2"] {
-        nodes.sh(node, MASTER_MASTER).expect(0);
-    }
-    replicate_both_ways(&nodes);
-    nodes.write_to(LOCALHOST);
-    check_filters_are_reported(&nodes);
-    migrate_master_master(&nodes);
 }
 
 #[test]
@@ -148,6 +133,7 @@ fn a_master_master_pair_stays_writable_on_both_nodes() {
         nodes.sh(node, MASTER_MASTER).expect(0);
     }
     replicate_both_ways(&nodes);
+    check_filters_are_reported(&nodes);
     let [catch_up, setup] = prepare(&nodes, &names, "Master-master replication");
     insert_on_both();
     nodes.run_on_n1(&catch_up);
@@ -157,6 +143,8 @@ fn a_master_master_pair_stays_writable_on_both_nodes() {
     for node in names {
         nodes.until(node, &format!("mariadb --execute '{notes}' | grep -x n1,n1,n2,n2"));
     }
+    nodes.sql("n1", "CREATE DATABASE unfiltered");
+    nodes.until("n2", "mariadb unfiltered --execute 'DO 1'");
     nodes.until("n1", "baton status");
 }
 

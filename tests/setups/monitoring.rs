@@ -40,9 +40,10 @@ fn every_problem_of_a_mysql_cluster_is_reported() {
 
 #[test]
 #[ignore = "release check"]
-fn monitoring_is_added_to_a_running_cluster_and_follows_its_members() {
+fn a_hook_and_monitoring_are_added_to_a_running_cluster_that_changes_its_members() {
     let nodes = Nodes::start(3, Flavour::Trixie);
     nodes.run_on_n1(&nodes.setup(2));
+    hooks::check_failing_hook(&nodes);
     nodes.sh("n1", "baton alerts").expect(1);
     let refusal = words(&nodes.sh("n1", "baton alerts set --mail dba --yes").expect(1).stdout);
     assert!(refusal.contains("n2: /usr/sbin/sendmail is not installed"), "{refusal}");

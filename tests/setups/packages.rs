@@ -1,6 +1,6 @@
 //! Sets a cluster up from an older version's package, upgrades it under load, and tries to remove the package.
 //!
-//! `FROM` names the older version, as a commit or a .deb file. The default is twenty commits ago.
+//! `FROM` names the older version, as a commit or a .deb file. The default is the latest release.
 
 use std::path::PathBuf;
 

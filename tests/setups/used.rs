@@ -47,15 +47,6 @@ fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
 
 #[test]
 #[ignore = "release check"]
-fn a_used_mysql_server_is_maintained_and_rebooted() {
-    let used = Used::start(Nodes::start(2, Flavour::Sid), TABLES);
-    used.set_up(&used.nodes.setup(2));
-    used.maintain();
-    used.check_reboot_and_power_cut();
-}
-
-#[test]
-#[ignore = "release check"]
 fn a_used_mariadb_server_is_rolled_back_rebooted_backed_up_and_gets_a_third_node() {
     let used = Used::start(Nodes::start(3, Flavour::Trixie), TABLES);
     failures::check_rollback(&used.nodes, &used.nodes.setup(2), used.client, &["n1"]);
@@ -66,10 +57,12 @@ fn a_used_mariadb_server_is_rolled_back_rebooted_backed_up_and_gets_a_third_node
 
 #[test]
 #[ignore = "release check"]
-fn a_used_mysql_server_is_backed_up_and_gets_a_third_node() {
+fn a_used_mysql_server_is_maintained_rebooted_backed_up_and_gets_a_third_node() {
     let used = Used::start(Nodes::start(3, Flavour::Sid), TABLES);
     used.set_up(&used.nodes.setup(2));
     systemd::check_own_unit(&used.nodes, used.client);
+    used.maintain();
+    used.check_reboot_and_power_cut();
     back_up_and_add_a_node(&used);
 }
 

@@ -95,7 +95,16 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 ],
             ),
             Baton(Replica, "rebuild {replica} --yes"),
-            In(Family::MySql, &[Baton(Replica, "restart {sibling} --yes")]),
+            In(
+                Family::MySql,
+                &[
+                    Baton(Replica, "restart {sibling} --yes"),
+                    Sql(
+                        Primary,
+                        both("SET GLOBAL collation_server = DEFAULT; DROP TABLE app.options"),
+                    ),
+                ],
+            ),
         ],
     },
     Scenario {

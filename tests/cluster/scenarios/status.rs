@@ -4,7 +4,7 @@ use lab::Fault::{Kill, PowerOff, PowerOn};
 use lab::family::{Words, both};
 
 use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_4, Scenario, release};
-use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, PrimaryOn, Prints, Verdict, Whole};
+use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, PrimaryOn, Prints, Verdict};
 use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Leave, Measure, Session, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
 use crate::statements::typed;
@@ -19,20 +19,15 @@ pub(super) const MISTYPE: Words = both("printf '[mysqld]\\nmax_conections = 5\\n
 pub(super) const CORRECT: Words = both("rm /etc/mysql/conf.d/typo.cnf");
 pub(super) const UNKNOWN_VARIABLE: &str = "unknown variable 'max_conections=5'";
 
-const ROOT_WITH_PASSWORD: Words = Words {
-    mariadb: "ALTER USER root@localhost IDENTIFIED BY 'new'",
-    mysql: "ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'new'",
-};
-const ROOT_BY_SOCKET: Words = Words {
-    mariadb: "ALTER USER root@localhost IDENTIFIED VIA unix_socket",
-    mysql: "ALTER USER root@localhost IDENTIFIED WITH auth_socket",
-};
-const STORE_PASSWORD: Words = both("echo new | sh -c \"$(baton status | grep '^ *install ')\"");
-const FORGET_PASSWORD: Words = both("rm /etc/baton/admin.password");
+const CHANGE_PASSWORD: Words =
+    typed!("ALTER USER baton_admin@localhost IDENTIFIED BY 'new-$(cat /etc/baton/admin.password)'");
+const STORE_PASSWORD: Words =
+    both("new=new-$(cat /etc/baton/admin.password) && echo \"$new\" | sh -c \"$(baton status | grep '^ *install ')\"");
 
 /// A promotion needs RELOAD to remove the replica's source, and a monitor does not.
 const LIMITED_ADMIN: Words = typed!(
-    "CREATE USER limited@localhost; GRANT ALL ON *.* TO limited@localhost; REVOKE RELOAD ON *.* FROM limited@localhost"
+    "CREATE USER limited@localhost IDENTIFIED BY '$(cat /etc/baton/admin.password)'; \
+     GRANT ALL ON *.* TO limited@localhost; REVOKE RELOAD ON *.* FROM limited@localhost"
 );
 
 /// Only the server's own connections, so that `baton status` still works there.
@@ -81,34 +76,22 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     Scenario {
         name: "status-admin-refused",
-        story: "root gets a password: every node says that a failover is impossible, and its commands make one possible",
+        story: "the agent's password is changed: every node says that a failover is impossible, and its commands make one possible",
         runs: &[release(MARIADB, 3)],
         bound: 5,
         script: &[
-            Sql(Primary, ROOT_WITH_PASSWORD),
+            Shell(Primary, CHANGE_PASSWORD),
             Expect(Verdict(&[
                 DEGRADED,
                 r#""outcome":"impossible""#,
-                "Access denied for user 'root'",
+                "Access denied for user 'baton_admin'",
             ])),
             Shell(Primary, STORE_PASSWORD),
             Shell(Replica, STORE_PASSWORD),
             Shell(Sibling, STORE_PASSWORD),
-            Shell(
-                Replica,
-                both("sh -c \"$(baton status | grep '^ *crm_resource .* admin_password_file')\""),
-            ),
             FINE,
             Hit(Primary, Kill),
             Expect(NewPrimary),
-            CleanUp,
-            Expect(Whole),
-            Sql(Successor, ROOT_BY_SOCKET),
-            Cluster("crm_resource --resource db --delete-parameter admin_password_file"),
-            FINE,
-            Shell(Primary, FORGET_PASSWORD),
-            Shell(Replica, FORGET_PASSWORD),
-            Shell(Sibling, FORGET_PASSWORD),
         ],
     },
     Scenario {
@@ -134,7 +117,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             )),
             Expect(Prints(Replica, "baton doctor", &[both("GRANT RELOAD")])),
             Measure,
-            Cluster("crm_resource --resource db --delete-parameter admin_user"),
+            Cluster("crm_resource --resource db --set-parameter admin_user --parameter-value baton_admin"),
             Expect(NewPrimary),
             Expect(Prints(
                 Replica,

@@ -10,17 +10,14 @@ use crate::script::Who::{Replica, Successor};
 
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "replication-account-requires-tls",
-    story: "the database is restarted by one command, so that replicas connect with TLS; then the primary's server is killed",
+    story: "a changed TLS parameter is applied by a restart, and the account requires TLS; then the primary's server is killed",
     runs: &[release(MARIADB, 3)],
     bound: 20,
     script: &[
-        Cluster(
-            "crm_resource --resource db --set-parameter replication_ssl_verify --parameter-value false && \
-             crm_resource --resource db --set-parameter replication_ssl --parameter-value true",
-        ),
+        Cluster("crm_resource --resource db --set-parameter replication_ssl_verify --parameter-value false"),
         Expect(Shows(
             Replica,
-            both("without replication_ssl=true, which the resource now specifies"),
+            both("without replication_ssl_verify=false, which the resource now specifies"),
             1,
         )),
         RESTART_DATABASE,
@@ -32,10 +29,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
         Expect(Whole),
         CleanUp,
         Sql(Successor, both("ALTER USER baton_replica@'%' REQUIRE NONE")),
-        Cluster(
-            "crm_resource --resource db --delete-parameter replication_ssl && \
-             crm_resource --resource db --delete-parameter replication_ssl_verify",
-        ),
+        Cluster("crm_resource --resource db --delete-parameter replication_ssl_verify"),
         RESTART_DATABASE,
         Expect(APrimary),
     ],
