@@ -175,6 +175,7 @@ impl Used {
             ssh n2 dpkg --verify baton && systemctl is-active worker && corosync-cfgtool -n | grep 'LINK: 1.* connected'",
             self.client
         ));
+        nodes.run_on_n1("cibadmin --query >/tmp/cib && ! grep dc-deadtime /tmp/cib");
         nodes.write_to_vip();
         assert_eq!(
             ["n1", "n2"].map(|node| nodes.sql(node, "SELECT @@server_id")),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::files as written;
-use super::pacemaker;
+use super::{first_election, pacemaker};
 use crate::alerts::store::ledger_file;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
@@ -71,9 +71,10 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::MakeReadOnly(path) => make_read_only(path),
         Change::ResetCluster if corosync_conf()?.is_own() => Ok(()),
         Change::ResetCluster => Verb::Stop.apply(&systemd::CLUSTER[..2]).and_then(|()| archive_cib()),
+        Change::ShortenFirstElection => first_election::shorten(),
         Change::LeaveCluster => leave_cluster(),
         Change::StageCorosyncConf(text) => files::install(Path::new(corosync::FILE), text.as_bytes(), 0o644),
-        Change::AwaitMembers(nodes) => pacemaker::await_members(nodes),
+        Change::AwaitMembers(nodes) => pacemaker::await_members(nodes).and_then(|()| first_election::restore_default()),
         Change::Validate(configuration) => pacemaker::validate(configuration),
         Change::Configure(configuration) => pacemaker::load(configuration),
         Change::Ban(node) => pacemaker::load(&[resources::ban(node)]),
@@ -138,7 +139,7 @@ fn make_read_only(path: &Path) -> Result<()> {
 
 /// A cluster adopts the CIB with the highest epoch among its nodes, which may be a leftover of an earlier cluster.
 fn archive_cib() -> Result<()> {
-    if !std::fs::read_dir(CIB_DIRECTORY).is_ok_and(|mut files| files.next().is_some()) {
+    if !first_election::has_cib() {
         return Ok(());
     }
     let archive = format!("{CIB_DIRECTORY}-{}", clock::unix_millis() / 1000);

@@ -3,6 +3,7 @@
 mod drill;
 pub(super) mod executor;
 mod files;
+mod first_election;
 mod host;
 pub(super) mod journal;
 mod pacemaker;

@@ -26,7 +26,7 @@ use crate::sys::{files, process};
 /// A copy of the CIB, which may contain the password of a fence device. It is in memory, and only root can read it.
 const TRIAL_CIB: &str = "/run/baton/setup.xml";
 const TOOL_LIMIT: Duration = Duration::from_secs(120);
-/// A new cluster waits 20 s for an existing coordinator.
+/// Pacemaker may wait 20 s for an existing coordinator.
 const JOIN_LIMIT: Duration = Duration::from_secs(120);
 /// A clean start takes seconds. After this long, getting the old server back is the better outcome.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(90);
@@ -49,11 +49,11 @@ fn tools() -> Tools {
     Tools::new(Env::from_process().sbin_dir(), Deadline::after(TOOL_LIMIT))
 }
 
-fn run(tool: &str, arguments: &[&str]) -> Result<String> {
+pub(super) fn run(tool: &str, arguments: &[&str]) -> Result<String> {
     tools().command(tool, arguments).output(Deadline::after(TOOL_LIMIT))
 }
 
-fn delete(xpath: &str) -> Result<()> {
+pub(super) fn delete(xpath: &str) -> Result<()> {
     run("cibadmin", &["--delete-all", "--force", "--xpath", xpath]).map(drop)
 }
 

@@ -73,6 +73,8 @@ pub(crate) enum Change {
 
     /// Stops and archives any cluster other than baton's, such as the single-node default of Debian's packages.
     ResetCluster,
+    /// Lasts until `AwaitMembers`.
+    ShortenFirstElection,
     LeaveCluster,
     /// Writes corosync.conf without a reload.
     StageCorosyncConf(String),
@@ -201,6 +203,7 @@ impl Change {
                 "# Unless it is a member already:\nsystemctl stop pacemaker.service corosync.service\n\
                  mv {CIB_DIRECTORY} {CIB_DIRECTORY}-$(date +%s)"
             ),
+            Change::ShortenFirstElection => "# Set dc-deadtime=2s until the nodes are online.".to_owned(),
             Change::LeaveCluster => format!("systemctl disable --now {}", systemd::CLUSTER.join(" ")),
             Change::StageCorosyncConf(text) => with_input(&format!("cat >{}", corosync::FILE), text),
             Change::AwaitMembers(nodes) => format!("# Wait until {} are online.", nodes.join(", ")),

@@ -137,6 +137,10 @@ impl Layout<'_> {
         let mut changes = Vec::new();
         if let Some((conf, key)) = &files.corosync {
             changes.push(Change::ResetCluster);
+            // With a watchdog, an early DC would try to fence the nodes that are still starting.
+            if matches!(self.spec.mode, Mode::Create) && !self.spec.uses_sbd() {
+                changes.push(Change::ShortenFirstElection);
+            }
             changes.push(Change::write_secret(corosync::KEY_FILE, key));
             changes.push(Change::write(corosync::FILE, conf.text()));
             changes.push(Change::write(corosync::BOOT_DELAY_FILE, conf.boot_delay()));
