@@ -153,6 +153,12 @@ impl ClusterContext {
         self.node(node).is_some_and(|node| node.is_ready() && !node.standby)
     }
 
+    /// Whether a node is shutting down, or is known to be off.
+    pub(crate) fn has_left(&self, node: &str) -> bool {
+        self.node(node)
+            .is_some_and(|node| node.shutting_down || !(node.online || node.unclean))
+    }
+
     pub(crate) fn is_paused(&self, node: &str) -> bool {
         self.node(node).is_some_and(|node| node.standby)
     }

@@ -32,6 +32,7 @@ pub(crate) struct Node {
     pub(crate) unclean: bool,
     /// It has joined, and Pacemaker gives it no work yet.
     pub(crate) pending: bool,
+    pub(crate) shutting_down: bool,
     pub(crate) standby: bool,
     pub(crate) maintenance: bool,
 }
@@ -146,6 +147,7 @@ fn node(element: &Element) -> Node {
         online: element.is_true("online"),
         unclean: element.is_true("unclean"),
         pending: element.is_true("pending"),
+        shutting_down: element.is_true("shutdown"),
         standby: element.is_true("standby"),
         maintenance: element.is_true("maintenance"),
     }

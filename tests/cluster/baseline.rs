@@ -10,7 +10,7 @@ use mysql::prelude::Queryable;
 /// Beginnings of the attributes in which baton and Pacemaker keep their state.
 const CLUSTER_STATE: [&str; 3] = ["baton-", "dc-version", "last-lrm-refresh"];
 /// Parts of the names of variables that follow a server's role or its position, or that a rebuild renews.
-const SERVER_STATE: [&str; 12] = [
+const SERVER_STATE: [&str; 14] = [
     "read_only",
     "offline_mode",
     "event_scheduler",
@@ -22,6 +22,9 @@ const SERVER_STATE: [&str; 12] = [
     "gtid_purged",
     "gtid_owned",
     "server_uuid",
+    // The agent turns parallel replication off while a replica has several GTID domains to apply.
+    "slave_parallel_threads",
+    "slave_parallel_workers",
     // MariaDB chooses it at each start.
     "innodb_log_file_buffering",
 ];

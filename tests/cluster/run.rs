@@ -199,6 +199,7 @@ impl<'s> Run<'s> {
             }
             Step::KeepAway(who) => self.keep_away(at(who))?,
             Step::ShutDownAll => self.shut_down_all()?,
+            Step::PowerOnAll => lab.nodes().try_for_each(|node| lab.inject(Fault::PowerOn, node))?,
             Step::Cluster(command) => {
                 let command = self.cast.fill(command);
                 lab.exec_from(self.cast.now(), &["sh", "-c", &command])?;

@@ -48,6 +48,7 @@ pub(crate) enum Step {
     KeepAway(Who),
     /// All nodes shut down in good order, at the same time.
     ShutDownAll,
+    PowerOnAll,
     /// A command to the cluster, on the node of the primary, or on any other that takes it.
     Cluster(&'static str),
     /// A client and a witness who reach this node without the network.
@@ -161,6 +162,7 @@ impl Step {
             Step::Baton(who, arguments) => format!("baton {} on {}", cast.fill(arguments), at(who)),
             Step::KeepAway(who) => format!("the server of {} is stopped", at(who)),
             Step::ShutDownAll => "all nodes shut down".to_owned(),
+            Step::PowerOnAll => "all nodes boot".to_owned(),
             Step::Cluster(command) => cast.fill(command),
             Step::Inside(who) => format!("a client and a witness inside {}", at(who)),
             Step::OverIpv6 => "a client at a floating IPv6 address".to_owned(),

@@ -44,10 +44,10 @@ UNIT
 
 # With the accounts that Debian's package creates.
 initialize() {
-    find /var/lib/mysql /var/log/mysql -mindepth 1 -delete
     install -d -o mysql -g mysql /run/mysqld
     mysqld --initialize-insecure
-    mysqld --daemonize --skip-networking --skip-log-bin
+    # Some engines refuse O_DIRECT while they build an image.
+    mysqld --daemonize --skip-networking --skip-log-bin --innodb-flush-method=fsync
     mysql <<'SQL'
 INSTALL PLUGIN auth_socket SONAME 'auth_socket.so';
 ALTER USER root@localhost IDENTIFIED WITH auth_socket;

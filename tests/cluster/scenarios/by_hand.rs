@@ -9,7 +9,7 @@ use super::{
     FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, QUICK_FENCING,
     SLOW_FENCING, Scenario, release,
 };
-use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, NoFailover, PrimaryOn, Says, Shows, Whole};
+use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, NoFailover, PrimaryOn, Prints, Says, Shows, Whole};
 use crate::script::Step::{
     self, CleanUp, Cluster, Expect, Hit, Leave, Measure, Pause, Resume, Session, Shell, ShutDownAll, Sql, Type, Write,
 };
@@ -87,15 +87,21 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         // People stop the application first.
         name: "cluster-shut-down-primary-stays-away",
-        story: "all nodes are shut down in good order, and all but the former primary are started again",
+        story: "the database is stopped, all nodes are shut down, and all but the former primary are started again",
         runs: &[release(MARIADB, 3)],
         bound: 20,
         script: &[
             FENCED_NODES_STAY_OFF,
             Pause,
+            Cluster("crm --wait resource stop db-clone"),
             ShutDownAll,
             Hit(Replica, PowerOn),
             Hit(Sibling, PowerOn),
+            Expect(Prints(Replica, "crm_mon --one-shot", &[both("partition with quorum")])),
+            Shell(
+                Replica,
+                both("crm_resource --resource db-clone --meta --delete-parameter target-role"),
+            ),
             Measure,
             Resume,
             Expect(NewPrimary),

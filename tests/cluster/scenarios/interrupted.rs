@@ -118,6 +118,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             DISCARD,
             ONLY_KEY_IS_LEFT,
             Shell(Replica, both("rm /etc/mysql/m*.conf.d/zzz-key.cnf")),
+            Baton(Replica, "restart {replica} --yes"),
         ],
     },
     Scenario {

@@ -3,15 +3,19 @@
 use lab::Fault::{PowerOn, ShutDown};
 use lab::family::{Words, both};
 
-use super::{MARIADB, Scenario, release};
+use super::{MARIADB, MYSQL_9, Scenario, release};
 use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Prints, Says};
-use crate::script::Step::{Cluster, Expect, Hit, Measure, Shell, Sql, Write};
+use crate::script::Step::{Cluster, Expect, Hit, Measure, PowerOnAll, Shell, ShutDownAll, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
 
 pub(super) const KILL_SERVER: Words = Words {
     mariadb: "pkill -KILL -x mariadbd",
     mysql: "pkill -KILL -x mysqld",
 };
+
+const HANDOVER_HAS_ENDED: Words = both(
+    "journalctl --unit baton-handover >/tmp/handover && grep Stopped /tmp/handover && ! grep 'timed out' /tmp/handover",
+);
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -52,6 +56,20 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Hit(Replica, PowerOn),
             Hit(Primary, PowerOn),
             Expect(APrimary),
+        ],
+    },
+    Scenario {
+        // systemd kills a handover that waits for a node which has left.
+        name: "cluster-shut-down-at-once",
+        story: "all nodes are shut down at the same time, and started again",
+        runs: &[release(MARIADB, 3), release(MYSQL_9, 2)],
+        bound: 40,
+        script: &[
+            ShutDownAll,
+            Measure,
+            PowerOnAll,
+            Expect(APrimary),
+            Shell(Primary, HANDOVER_HAS_ENDED),
         ],
     },
     Scenario {

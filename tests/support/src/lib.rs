@@ -148,7 +148,7 @@ impl Call {
             std::fs::create_dir_all(own.join(directory.trim_start_matches('/'))).unwrap();
         }
         let script = "set -e; own=$1; shift; for at in /var/lib/baton /run/baton /etc/resolv.conf /etc/hosts \
-            /etc/nsswitch.conf /etc/ssl/certs/ca-certificates.crt /proc/sys/kernel/random/boot_id; \
+            /etc/nsswitch.conf /etc/ssl/certs /proc/sys/kernel/random/boot_id; \
             do [ ! -e $own$at ] || mount --bind $own$at $at; done; exec \"$@\"";
         let base_name = Path::new(&self.arg0).file_name().unwrap().to_str().unwrap();
         let mut called = own.join(base_name);

@@ -3,15 +3,17 @@
 //! The target gets the highest promotion score, and Pacemaker does the rest. Unlike a constraint, a score cannot be left behind:
 //! the agents set theirs again, whatever happens to this command.
 
-use std::time::{Duration, Instant};
+mod watch;
 
+use std::time::Duration;
+
+use self::watch::{Progress, Watch};
 use super::Answer;
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::failover::{Candidate, candidates};
 use crate::health::problems::Problem;
-use crate::health::service::Service;
 use crate::health::summary::{Summary, summarize};
 use crate::mysql::admin::overview::{Access, FailedAction, Overview};
 use crate::mysql::history::{self, Promotion, REQUEST_LASTS};
@@ -26,8 +28,6 @@ const CATCH_UP: Duration = Duration::from_secs(3600);
 /// The timeout of a promotion in the examples, and a little more.
 const END: Duration = Duration::from_secs(200);
 const FOLLOW: Duration = Duration::from_secs(30);
-/// Most moves are over by then.
-const USUAL: Duration = Duration::from_millis(1500);
 const STEP: Duration = Duration::from_millis(50);
 
 pub(crate) struct Plan {
@@ -138,6 +138,9 @@ fn obstacle(
     let Some(member) = overview.member(node).filter(|_| context.is_ready(node)) else {
         return Some("it is offline or in standby".to_owned());
     };
+    if context.has_left(node) {
+        return Some("it is shutting down".to_owned());
+    }
     if let Access::Denied(error) | Access::Failed(error) = &member.access {
         return Some(format!("the other nodes cannot log in there to replicate ({error})"));
     }
@@ -193,17 +196,24 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
     output::say(&format!("Demoting {from}..."));
     let ended = Deadline::after(END).poll("the end of the switchover", STEP, || {
         Ok(match watch.look(context) {
-            Progress::Done(primary) => Some(primary),
+            Progress::Done(primary) => Some(Some(primary)),
+            _ if context.has_left(to) => Some(None),
             Progress::NotBegun | Progress::Unclear | Progress::Moving => None,
         })
     });
     let pause = seconds(watch.last_served.elapsed());
     match ended {
-        Ok(primary) if primary == *to => {
+        Ok(None) => {
+            output::say(&format!(
+                "{to} has left the cluster during the switchover: see `baton status`."
+            ));
+            Ok(Health::Degraded)
+        }
+        Ok(Some(primary)) if primary == *to => {
             output::say(&format!("{to} is primary: writes paused for about {pause}."));
             await_followers(context, plan)
         }
-        Ok(primary) => {
+        Ok(Some(primary)) => {
             let overview = context.overview()?;
             let failure = overview.member(to).and_then(|it| it.failure_of(FailedAction::Promote));
             let reason = failure.map_or("see `baton explain`", |failure| &failure.reason);
@@ -235,7 +245,7 @@ fn request(context: &mut ClusterContext, to: &str, watch: &mut Watch) -> Result<
     let deadline = Deadline::after(REQUEST_LASTS);
     watch.await_usual_move();
     let began = deadline.poll("the beginning of the switchover", STEP, || {
-        if watch.look(context).has_begun() {
+        if watch.look(context).has_begun() || context.has_left(to) {
             return Ok(Some(()));
         }
         // Its agent may just have set its own score. A negative one means that it must not be promoted.
@@ -287,9 +297,14 @@ fn await_followers(context: &mut ClusterContext, plan: &Plan) -> Result<Health> 
             let member = overview.member(node);
             !member.is_some_and(|member| member.replicates() && member.source.as_ref() == Some(&plan.to))
         });
-        Ok(missing.is_empty().then_some(()))
+        if missing.is_empty() {
+            return Ok(Some(()));
+        }
+        let is_in_vain = context.refresh().is_ok()
+            && (context.has_left(&plan.to) || missing.iter().all(|node| context.has_left(node)));
+        Ok(is_in_vain.then_some(()))
     });
-    if followed.is_ok() {
+    if followed.is_ok() && missing.is_empty() {
         output::say(&format!("Replicating from {}: {}.", plan.to, plan.followers.join(", ")));
         return Ok(Health::Fine);
     }
@@ -302,99 +317,4 @@ fn await_followers(context: &mut ClusterContext, plan: &Plan) -> Result<Health> 
     let summary = summarize(context, &context.overview()?);
     summary.problems.iter().for_each(Problem::print);
     Ok(Health::Degraded)
-}
-
-#[derive(Debug, PartialEq, Eq)]
-enum Progress {
-    NotBegun,
-    /// Pacemaker or the old primary did not respond, which a busy machine is enough for.
-    Unclear,
-    Moving,
-    /// Commits succeed on this node.
-    Done(String),
-}
-
-impl Progress {
-    fn has_begun(&self) -> bool {
-        matches!(self, Progress::Moving | Progress::Done(_))
-    }
-
-    /// Only a new epoch ends a move: an old primary that looks writable may not have been demoted yet.
-    fn of(service: Service, primary: Option<String>, has_addresses: bool, has_new_epoch: bool) -> Progress {
-        match (service, primary) {
-            (Service::Available | Service::NoVirtualIp, Some(primary)) if has_addresses && has_new_epoch => {
-                Progress::Done(primary)
-            }
-            _ if has_new_epoch || !has_addresses => Progress::Moving,
-            (Service::PrimaryUnreachable, _) => Progress::Unclear,
-            (service, _) if service.is_writable() => Progress::NotBegun,
-            _ => Progress::Moving,
-        }
-    }
-}
-
-struct Watch {
-    from: String,
-    /// The cluster before the move.
-    before: Overview,
-    /// The virtual IPs that were running. One that was stopped stays stopped.
-    addresses: Vec<String>,
-    /// When the old primary was last seen serving clients.
-    last_served: Instant,
-    has_begun: bool,
-}
-
-impl Watch {
-    fn new(context: &ClusterContext, from: &str) -> Result<Watch> {
-        let addresses = context.addresses().into_iter().map(|address| address.id);
-        Ok(Watch {
-            addresses: addresses.filter(|address| context.runs_on(address, from)).collect(),
-            from: from.to_owned(),
-            before: context.overview()?,
-            last_served: Instant::now(),
-            has_begun: false,
-        })
-    }
-
-    /// Comes first, because [`Watch::look`] runs eight of Pacemaker's tools, and would slow down the move itself.
-    fn await_usual_move(&mut self) {
-        let last_writable = self.before.await_demotion(&self.from, Deadline::after(USUAL));
-        self.last_served = last_writable.unwrap_or(self.last_served);
-    }
-
-    fn look(&mut self, context: &mut ClusterContext) -> Progress {
-        let now = Instant::now();
-        let overview = context.refresh().and_then(|()| context.overview());
-        let (Ok(overview), Ok(_)) = (overview, &context.cluster) else {
-            return Progress::Unclear;
-        };
-        let Summary { service, primary, .. } = summarize(context, &overview);
-        let node = primary.as_deref().unwrap_or_default();
-        let has_addresses = self.addresses.iter().all(|address| context.runs_on(address, node));
-        // The CIB and the status are read one after the other, so the epoch must name this primary.
-        let epoch = overview.epoch.filter(|epoch| epoch.node == node);
-        let has_new_epoch = epoch.map(|epoch| epoch.number) > self.before.epoch.as_ref().map(|epoch| epoch.number);
-        let progress = Progress::of(service, primary, has_addresses, has_new_epoch);
-        self.has_begun |= progress.has_begun();
-        if progress == Progress::NotBegun && !self.has_begun {
-            self.last_served = now;
-        }
-        progress
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_move_ends_only_with_a_new_epoch_in_which_commits_succeed() {
-        let of = |service, has_addresses, is_new| Progress::of(service, Some("n1".to_owned()), has_addresses, is_new);
-        assert_eq!(of(Service::PrimaryUnreachable, true, false), Progress::Unclear);
-        assert_eq!(of(Service::Available, true, false), Progress::NotBegun);
-        assert_eq!(of(Service::NoVirtualIp, false, false), Progress::Moving);
-        assert_eq!(of(Service::PrimaryReadOnly, true, false), Progress::Moving);
-        assert_eq!(of(Service::CommitsBlocked, true, true), Progress::Moving);
-        assert_eq!(of(Service::Available, true, true), Progress::Done("n1".to_owned()));
-    }
 }
