@@ -59,7 +59,7 @@ demo: ## show four real failovers under load, each with its timeline; installs m
 	tests/demo $(ARGS)
 
 # The tests that have time bounds, which hold only with BENCH=1.
-TIMED := test(cost) | test(/^(fence::power|sys::command|mysql::decide::tests::large)::/) \
+TIMED := test(cost) | test(/^(fence::power|sys::(command|http|resolve)|cloud::tests|mysql::decide::tests::large)::/) \
 	| binary(=contract) | binary(=fence) | binary(=netns) | binary(=server) \
 	| (binary(=replication) & test(/^(received|failover|decisions::connecting)::/)) | test(a_server_is_added_and_another_one_leaves)
 

@@ -320,6 +320,6 @@ mod tests {
         let later = || Failure::Later(Duration::from_secs(60), Error::State("too many requests".to_owned()));
         let result: Result<()> = patiently("it", deadline, |_| Err(later()));
         assert_eq!(result.unwrap_err().to_string(), "too many requests");
-        assert!(deadline.age() < Duration::from_secs(5));
+        support::bench::at_most(deadline.age(), Duration::from_secs(5));
     }
 }

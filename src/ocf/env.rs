@@ -197,12 +197,12 @@ mod tests {
 
     #[test]
     fn an_action_ends_before_pacemaker_kills_it() {
-        let remaining = context(&[("OCF_RESKEY_CRM_meta_timeout", "20000")])
-            .deadline
-            .remaining();
-        assert!(remaining <= Duration::from_millis(18_500) && remaining > Duration::from_secs(18));
-        let short = context(&[("OCF_RESKEY_CRM_meta_timeout", "1000")]).deadline.remaining();
-        assert!(short > Duration::from_millis(700) && short <= Duration::from_millis(750));
+        for (timeout, allowed) in [("20000", 18_500), ("1000", 750)] {
+            let deadline = context(&[("OCF_RESKEY_CRM_meta_timeout", timeout)]).deadline;
+            let allowed = Duration::from_millis(allowed);
+            assert!(deadline.remaining() <= allowed);
+            assert!(deadline.remaining() + deadline.age() > allowed - Duration::from_millis(50));
+        }
     }
 
     #[test]

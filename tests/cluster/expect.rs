@@ -48,6 +48,7 @@ impl Run<'_> {
                 self.shows(expect, self.cast.node(who), words, Duration::from_secs(seconds))
             }
             Expect::Silence(millis) => self.silent(Duration::from_millis(millis)),
+            Expect::SessionsHang => self.sessions.require_no_packet(),
             Expect::CaughtUp(who) => self.catches_up(expect, self.cast.node(who)),
             Expect::Answers(who, question, answer) => self.answers(expect, self.cast.node(who), question, answer),
             Expect::Prints(who, command, words) => self.prints(expect, self.cast.node(who), command, words),

@@ -41,7 +41,7 @@ pub(crate) struct Run<'s> {
     pub(super) steps: Vec<Entry>,
     pub(super) prediction: Option<Prediction>,
     pub(super) predictions_confirmed: usize,
-    sessions: Sessions,
+    pub(super) sessions: Sessions,
     /// The client who knows the IPv6 address only.
     over_ipv6: Option<u32>,
 }

@@ -84,6 +84,8 @@ pub(crate) enum Expect {
     Shows(Who, Words, u64),
     /// The last acknowledgement that a client got is this many milliseconds ago, or more.
     Silence(u64),
+    /// The open sessions have not been told that their server is gone.
+    SessionsHang,
     /// A node has executed all that the primary has by now.
     CaughtUp(Who),
     /// A question to a node's server is answered by this, at last.
@@ -188,6 +190,7 @@ impl Expect {
                 format!("the cluster shows for {seconds} s why {} is degraded", cast.node(who))
             }
             Expect::Silence(_) => "no client is told that it has written".to_owned(),
+            Expect::SessionsHang => "an idle client has noticed nothing".to_owned(),
             Expect::CaughtUp(who) => format!("waiting until {} has caught up", cast.node(who)),
             Expect::Answers(who, _, answer) => format!("waiting for {} to answer {answer}", cast.node(who)),
             Expect::Prints(who, command, _) => format!("waiting for what `{command}` prints on {}", cast.node(who)),

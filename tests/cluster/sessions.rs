@@ -1,9 +1,12 @@
 //! Sessions that stay: what they hold is in the way of others until somebody ends them.
 
+use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 use mysql::prelude::Queryable;
 use mysql::{Conn, Error};
+use nix::errno::Errno;
+use nix::sys::socket::{MsgFlags, recv};
 
 use lab::screen::Screen;
 use lab::sql::{self, Account, Endpoint};
@@ -29,6 +32,21 @@ impl Sessions {
         let mut connection = connect(lab, node, LIMIT)?;
         sql::run(&mut connection, node, statements)?;
         self.open.push(connection);
+        Ok(())
+    }
+
+    /// Fails if a session has received anything since its last answer, such as the end of its connection.
+    pub(crate) fn require_no_packet(&self) -> Result<()> {
+        for session in &self.open {
+            match recv(
+                session.as_raw_fd(),
+                &mut [0],
+                MsgFlags::MSG_PEEK | MsgFlags::MSG_DONTWAIT,
+            ) {
+                Err(Errno::EAGAIN) => {}
+                other => return Err(format!("an idle session was notified: {other:?}")),
+            }
+        }
         Ok(())
     }
 

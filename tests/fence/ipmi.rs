@@ -174,7 +174,7 @@ fn a_node_that_goes_off_late_is_off_then_and_one_that_does_not_is_not() {
     board.set("delay", "2");
     let late = board.ask("off", "");
     assert_eq!(late.code(), 0);
-    assert!(late.took >= Duration::from_secs(2), "{:?}", late.took);
+    assert_eq!(board.ask("status", "").code(), 2, "it is not off yet");
     board.set("power", "1");
     board.set("stuck", "");
     let stuck = board.ask("reboot", "power_timeout=2");

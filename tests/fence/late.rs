@@ -5,8 +5,8 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use support::eventually;
 use support::server::SOON;
+use support::{bench, eventually};
 
 use super::harness::{Container, Engine, action};
 
@@ -62,5 +62,5 @@ fn a_device_that_answers_late_proves_off_and_is_switched_on_again() {
     let asked = asked.lock().unwrap();
     assert_eq!(asked.len(), 5, "{asked:#?}");
     assert!(asked[1].contains("/kill?") && asked[4].contains("/start"), "{asked:#?}");
-    assert!(ended.took >= LATE * 5, "{:?}", ended.took);
+    bench::at_least(ended.took, LATE * 5);
 }

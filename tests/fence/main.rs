@@ -240,7 +240,7 @@ fn delay_counts_before_off_only() {
     assert_eq!(action("status", &node.0, "delay=3600").code(), 0);
     let off = action("off", &node.0, "delay=500ms");
     assert_eq!(off.code(), 0);
-    assert!(off.took >= Duration::from_millis(500), "{:?}", off.took);
+    bench::at_least(off.took, Duration::from_millis(500));
 }
 
 /// Also one that makes other agents call a node off without proof.

@@ -121,7 +121,7 @@ fn a_pdu_that_is_late_wrong_or_stuck_is_not_believed_too_early() {
     pdu.set("delay", "2");
     let ended = pdu.ask("off", "4", "");
     assert_eq!(ended.code(), 0);
-    assert!(ended.took >= Duration::from_secs(2), "{:?}", ended.took);
+    assert_eq!(pdu.ask("status", "4", "").code(), 2, "it is not off yet");
     pdu.set("delay", "never");
     let stuck = pdu.ask("reboot", "5", "power_timeout=2");
     assert_eq!(stuck.code(), 1);

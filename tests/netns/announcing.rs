@@ -57,7 +57,10 @@ fn the_announcement_is_repeated_as_configured_and_then_ends() {
     assert_eq!(frames.len(), 8, "{frames:?}");
     let forms: Vec<u16> = frames.iter().map(|frame| frame.operation).collect();
     assert_eq!(forms, [REQUEST, REPLY].repeat(4));
-    assert!(frames[7].at.duration_since(frames[0].at).unwrap() >= Duration::from_millis(60));
+    bench::at_least(
+        frames[7].at.duration_since(frames[0].at).unwrap(),
+        Duration::from_millis(60),
+    );
 }
 
 #[test]

@@ -152,6 +152,6 @@ fn a_server_that_accepts_nothing_cannot_hold_us() {
         let deadline = Deadline::after(Duration::from_millis(60));
         let error = server.send(&Request::new(Method::Get, "/"), deadline).unwrap_err();
         assert!(matches!(error, Error::Timeout { .. }), "{error}");
-        assert!(deadline.age() < Duration::from_secs(2));
+        support::bench::at_most(deadline.age(), Duration::from_secs(2));
     }
 }

@@ -151,7 +151,7 @@ fn a_family_that_nobody_answers_for_costs_little() {
         for limit in [1, 10] {
             let deadline = Deadline::after(Duration::from_secs(limit));
             assert_eq!(found("api.example", deadline), ["192.0.2.7:3306"]);
-            assert!(deadline.age() < Duration::from_secs(3), "{:?}", deadline.age());
+            support::bench::at_most(deadline.age(), Duration::from_secs(3));
         }
     });
 }
@@ -171,6 +171,6 @@ fn a_server_that_keeps_silent_cannot_hold_us() {
         let error = addresses("api.example", 0, deadline).unwrap_err();
         assert!(matches!(error, Error::Timeout { .. }), "{error}");
         assert!(error.to_string().contains("looking up api.example"), "{error}");
-        assert!(deadline.age() < Duration::from_secs(2), "{:?}", deadline.age());
+        support::bench::at_most(deadline.age(), Duration::from_secs(2));
     });
 }

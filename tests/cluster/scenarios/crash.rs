@@ -1,10 +1,11 @@
 //! The primary's server dies or hangs, or its node loses power.
 
 use lab::Fault::{Freeze, Kill, PowerOff};
+use lab::family::both;
 
 use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
-use crate::script::Expect::{APrimary, NewPrimary};
-use crate::script::Step::{Expect, Hit, Measure, Pause, Resume};
+use crate::script::Expect::{APrimary, NewPrimary, SessionsHang};
+use crate::script::Step::{Expect, Hit, Measure, Pause, Resume, Session};
 use crate::script::Who::{Primary, Successor};
 
 pub(super) const SCENARIOS: &[Scenario] = &[
@@ -46,7 +47,12 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             release(DEBIAN_12, 2),
         ],
         bound: 12,
-        script: &[Hit(Primary, PowerOff), Expect(NewPrimary)],
+        script: &[
+            Session(Primary, both("DO 1")),
+            Hit(Primary, PowerOff),
+            Expect(SessionsHang),
+            Expect(NewPrimary),
+        ],
     },
     Scenario {
         // The third one serves when the first is back: commits wait for a replica.
