@@ -40,21 +40,24 @@ pub(crate) const FORGET_OPEN_AT_BOOT: Words = Words {
 /// The server is killed and started at once, as a supervisor of its own would do it: as its configuration says. Pacemaker
 /// hears of it once it answers: on a busy machine another node would be primary before that.
 pub(crate) const RESTART_OPEN: Words = Words {
-    mariadb: "pkill -STOP pacemaker-execd; pkill -KILL --exact mariadbd; (setsid mariadbd --user=mysql >/dev/null 2>&1 &); \
+    mariadb: "pkill -STOP pacemaker-execd; pkill -KILL --exact mariadbd; (setsid mariadbd --user=mysql \
+              --log-error=/var/log/mysql/error.log >/dev/null 2>&1 &); \
               until mariadb --execute 'DO 1' 2>/dev/null; do sleep 0.1; done; pkill -CONT pacemaker-execd",
     mysql: "pkill -STOP pacemaker-execd; pkill -KILL --exact mysqld; (setsid mysqld --user=mysql >/dev/null 2>&1 &); \
             until mysql --execute 'DO 1' 2>/dev/null; do sleep 0.1; done; pkill -CONT pacemaker-execd",
 };
 /// A server that was killed is started again, as its configuration says.
 pub(crate) const RESTART_WRITABLE: Words = Words {
-    mariadb: "pidwait --exact mariadbd; setsid --fork mariadbd --user=mysql >/dev/null 2>&1; \
+    mariadb: "pidwait --exact mariadbd; setsid --fork mariadbd --user=mysql \
+              --log-error=/var/log/mysql/error.log >/dev/null 2>&1; \
               until mariadb --execute 'DO 1' 2>/dev/null; do sleep 0.1; done",
     mysql: "pidwait --exact mysqld; setsid --fork mysqld --user=mysql >/dev/null 2>&1; \
             until mysql --execute 'DO 1' 2>/dev/null; do sleep 0.1; done",
 };
 /// Like `RESTART_OPEN`, closed; MariaDB's drops what no replica confirmed, and may drop the last thing that one did.
 pub(crate) const RESTART_CLOSED: Words = Words {
-    mariadb: "pkill -STOP pacemaker-execd; pkill -KILL --exact mariadbd; (setsid mariadbd --user=mysql --read-only \
+    mariadb: "pkill -STOP pacemaker-execd; pkill -KILL --exact mariadbd; (setsid mariadbd --user=mysql \
+              --log-error=/var/log/mysql/error.log --read-only \
               --init-rpl-role=SLAVE >/dev/null 2>&1 &); \
               until mariadb --execute 'DO 1' 2>/dev/null; do sleep 0.1; done; pkill -CONT pacemaker-execd",
     mysql: "pkill -STOP pacemaker-execd; pkill -KILL --exact mysqld; \
@@ -64,7 +67,8 @@ pub(crate) const RESTART_CLOSED: Words = Words {
 
 /// The server is stopped and started as an upgrade of its package does it, by somebody who knows that it is a replica.
 pub(crate) const RESTART_IN_ORDER: Words = Words {
-    mariadb: "mariadb-admin shutdown; (setsid mariadbd --user=mysql --read-only >/dev/null 2>&1 &)",
+    mariadb: "mariadb-admin shutdown; (setsid mariadbd --user=mysql \
+              --log-error=/var/log/mysql/error.log --read-only >/dev/null 2>&1 &)",
     mysql: "mysqladmin shutdown; (setsid mysqld --user=mysql --super-read-only=ON >/dev/null 2>&1 &)",
 };
 /// For a moment a replica executes nothing of what it receives, and nothing about replication looks wrong.

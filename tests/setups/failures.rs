@@ -43,9 +43,9 @@ pub(super) const BROKEN: &str = r#"
     rm mysql
     printf '#!/bin/sh\n[ "$1" != start ] || exit 1\nexec /usr/sbin/baton mysql "$@"\n' >mysql
     chmod 755 mysql"#;
-/// Setup has passed the broken agent on to the other nodes, with the package.
+/// Setup has passed the broken agent on to the other nodes, with the package. A spare node has none.
 pub(super) const FIXED: &str = "for member in $LAB_MEMBERS; do
-    ssh ${member%=*} ln -sf /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql || exit; done";
+    ssh ${member%=*} 'cd /usr/lib/ocf/resource.d/baton || exit 0; ln -sf /usr/sbin/baton mysql' || exit; done";
 
 /// The cutover fails, and every node ends up as it was. Afterwards, the client's rows reach the nodes in `with_data`.
 pub(super) fn check_rollback(nodes: &Nodes, setup: &str, client: &str, with_data: &[&str]) {

@@ -22,7 +22,7 @@ pub(crate) const ACTION: &str = "upgrade-tables";
 const APPLET: &str = "mysql";
 const PROGRAM: &str = "mariadb-upgrade";
 /// Where that program notes the version of the tables. The second name is that of MariaDB before 11.
-const NOTES: [&str; 2] = ["mariadb_upgrade_info", "mysql_upgrade_info"];
+pub(in crate::mysql) const NOTES: [&str; 2] = ["mariadb_upgrade_info", "mysql_upgrade_info"];
 const LONGEST_NOTE: u64 = 256;
 const LIMIT: Duration = Duration::from_secs(3600);
 
@@ -43,14 +43,20 @@ pub(crate) fn launch(config: &Config, version: &str) -> Result<()> {
 }
 
 fn is_noted(datadir: &Path, version: &str) -> Result<bool> {
-    for path in NOTES.map(|name| datadir.join(name)) {
+    Ok(read_note(datadir)?.is_some_and(|(_, noted)| !noted.is_empty() && version.starts_with(&noted)))
+}
+
+/// The file that records the version of the system tables, and that version.
+pub(in crate::mysql) fn read_note(datadir: &Path) -> Result<Option<(&'static str, String)>> {
+    for name in NOTES {
+        let path = datadir.join(name);
         match files::tail(&path, LONGEST_NOTE) {
-            Ok(noted) => return Ok(!noted.trim().is_empty() && version.starts_with(noted.trim())),
+            Ok(noted) => return Ok(Some((name, noted.trim().to_owned()))),
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => return Err(Error::file("cannot read", &path, error)),
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 /// The upgrade, in the environment of the start.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use hmac::Mac;
 
-use super::{GIVE, LONGEST, Request, SILENCE, attribute, error_attribute, proof, raise_open_files_limit};
+use super::{GIVE, LONGEST, Request, SILENCE, attribute, error_attribute, proof, raise_open_files_limit, version};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -55,6 +55,9 @@ pub(super) fn main(mut context: Context, node: &str) -> Result<()> {
         return Ok(());
     };
     log::info(&format!("sending a copy of this node's data to {node}"));
+    if let Err(error) = version::publish(&context, &config, &request) {
+        log::warning(&format!("{node} will run mariadb-upgrade on the copy: {error}"));
+    }
     let fingerprint = Fingerprint::parse("the request's certificate", &request.fingerprint)?;
     let mut stream = meeting::connect(&config.address_of(node), fingerprint, SILENCE)?;
     let proof = proof(&config, &request.fingerprint)?.finalize().into_bytes();

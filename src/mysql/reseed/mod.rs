@@ -14,6 +14,7 @@ pub(crate) mod give;
 mod keys;
 mod layout;
 mod take;
+mod version;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -8,7 +8,7 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::files::new_data;
-use super::{LONGEST, Progress, Request, SILENCE, attribute, error_attribute, proof};
+use super::{LONGEST, Progress, Request, SILENCE, attribute, error_attribute, proof, version};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -90,7 +90,10 @@ pub(super) fn take(
     prepare
         .under(&daemon::account(config)?)
         .tied()
-        .pipe_to(std::io::sink(), Deadline::after(LONGEST), LONGEST)
+        .pipe_to(std::io::sink(), Deadline::after(LONGEST), LONGEST)?;
+    // Without it, the server only runs mariadb-upgrade.
+    let _ = version::restore(context, config, &request, &target);
+    Ok(())
 }
 
 /// The error that the donor has published for this request.

@@ -4,7 +4,7 @@ use lab::Fault::PowerOff;
 use lab::family::both;
 
 use super::{MARIADB, Scenario, release};
-use crate::script::Expect::{APrimary, NewPrimary, Nobody};
+use crate::script::Expect::{APrimary, NewPrimary, Nobody, Prints};
 use crate::script::Step::{CleanUp, Cluster, Expect, Hit, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
 
@@ -142,8 +142,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 Primary,
                 both("stonith_admin --reboot {primary} --timeout 10 >/dev/null 2>&1 &"),
             ),
-            Expect(Nobody(15)),
-            Cluster("crm_mon --one-shot | grep -q 'Node {primary}: UNCLEAN'"),
+            Expect(Nobody(5)),
+            Expect(Prints(
+                Replica,
+                "crm_mon --one-shot",
+                &[both("Node {primary}: UNCLEAN")],
+            )),
+            Expect(Nobody(8)),
             Cluster(EVERYBODY),
             Expect(NewPrimary),
             CleanUp,

@@ -81,9 +81,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         script: &[
             FENCED_NODES_STAY_OFF,
             SLOW_FENCING,
-            // After a rebuild, this program may still run. Its FLUSH looks like FLUSH SLAVE until a monitor has seen
-            // replication go on.
-            Shell(Replica, both("while pgrep --exact mariadb-upgrade; do sleep 0.2; done")),
             Write(4),
             Hit(Primary, PowerOff),
             Sql(Replica, both("STOP REPLICA")),

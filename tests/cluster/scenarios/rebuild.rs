@@ -12,6 +12,10 @@ use crate::statements::ERRANT_TRANSACTION;
 const WITHOUT_CLONE_PLUGIN: Words =
     both("SET GLOBAL super_read_only = OFF; UNINSTALL PLUGIN clone; SET GLOBAL super_read_only = ON");
 
+/// The copy has the donor's system tables, which are up to date.
+const STARTED_WITHOUT_UPGRADE: Words =
+    both("! tac /var/log/pacemaker/pacemaker.log | sed '/info: launching/q' | grep 'running mariadb-upgrade'");
+
 /// What the rebuild of an earlier scenario has kept.
 pub(super) const FORGET_OLD: Step = Shell(Replica, both("rm -rf /var/lib/mysql/.baton"));
 
@@ -46,6 +50,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 ],
             )),
             Baton(Replica, "rebuild {replica} --yes"),
+            Shell(Replica, STARTED_WITHOUT_UPGRADE),
             Shell(
                 Replica,
                 both("rm -r /var/lib/mysql/.baton/old && ! test -e /var/lib/mysql/.baton/new"),
