@@ -38,6 +38,17 @@ const OTHER_GTID_DOMAIN: &[Step] = &[
     Sql(Replica, both("SET GLOBAL gtid_domain_id = 0")),
 ];
 
+/// MySQL runs it by default, so setup has set the parameter there.
+const UNMANAGED_EVENT_SCHEDULER: &[Step] = &[
+    Sql(Primary, both("SET GLOBAL event_scheduler = ON")),
+    Expect(Prints(
+        Primary,
+        "baton doctor",
+        &[both("--set-parameter event_scheduler --parameter-value true")],
+    )),
+    Sql(Primary, both("SET GLOBAL event_scheduler = OFF")),
+];
+
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "doctor",
@@ -64,7 +75,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Cluster("crm_attribute --name no-quorum-policy --update ignore"),
             Cluster(SHORT_TIMEOUT),
             Sql(Replica, both("SET GLOBAL div_precision_increment = 9")),
-            Sql(Primary, both("SET GLOBAL event_scheduler = ON")),
             Shell(Primary, ALSO_AT_BOOT),
             Shell(Primary, BINLOG_FILTER),
             Sql(
@@ -72,6 +82,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 both("SET GLOBAL sync_binlog = 0; CREATE TABLE app.old (a INT) ENGINE = MyISAM"),
             ),
             In(Family::MariaDb, OTHER_GTID_DOMAIN),
+            In(Family::MariaDb, UNMANAGED_EVENT_SCHEDULER),
             Expect(Prints(
                 Primary,
                 "baton doctor",
@@ -86,7 +97,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                     both("4 on {primary}"),
                     both("9 on {replica}"),
                     both("baton apply-config FILE"),
-                    both("--set-parameter event_scheduler --parameter-value true"),
                     both("exit status 2"),
                 ],
             )),
@@ -95,7 +105,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Primary, both("rm /etc/network/interfaces /etc/mysql/conf.d/filter.cnf")),
             Sql(Primary, both("SET GLOBAL sync_binlog = 1; DROP TABLE app.old")),
             Sql(Replica, both("SET GLOBAL div_precision_increment = DEFAULT")),
-            Sql(Primary, both("SET GLOBAL event_scheduler = OFF")),
             Expect(Prints(
                 Primary,
                 "baton doctor",
