@@ -12,7 +12,7 @@ use crate::script::Expect::{
 };
 use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Hit, In, Measure, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
-use crate::statements::{ERRANT_TRANSACTION, RESTART_IN_ORDER};
+use crate::statements::ERRANT_TRANSACTION;
 
 /// The nodes do not reach each other; clients reach both. All of it is on the replica's node, and ends when that is fenced.
 /// What it sends goes to a card that nobody has: corosync would notice a packet that is refused, and send it again.
@@ -102,7 +102,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Pause,
             Expect(CaughtUp(Replica)),
             Sql(Replica, ERRANT_TRANSACTION),
-            Shell(Replica, RESTART_IN_ORDER),
+            // The agent quarantines it when Pacemaker starts it again.
+            Shell(Replica, both("mariadb-admin shutdown")),
             Expect(Says(Replica, both("quarantined"))),
             Hit(Primary, PowerOff),
             Expect(Prints(
