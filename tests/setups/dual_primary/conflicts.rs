@@ -25,7 +25,7 @@ const ON_N2: &str = r#"USE app; INSERT INTO `our customers` (id, note, extra) VA
 const EXPECTED: &str = "1\tNULL\tbob-on-n2's \\\\ \\n\n3\tSAME@example.org\tNULL\n10\tNULL\tupdated on n2\n\
                         20\tNULL\tunaffected\n21\tunaffected\tNULL\nFE00\tn2\n";
 
-/// Each node makes its changes before it sees those of the other one.
+/// Each node makes its changes before it sees those of the other one. Returns once both have reported their conflict.
 fn write_concurrently(nodes: &Nodes, statements: [&str; 2]) {
     BOTH.iter()
         .for_each(|node| drop(nodes.sql(node, "STOP REPLICA SQL_THREAD")));
@@ -34,14 +34,18 @@ fn write_concurrently(nodes: &Nodes, statements: [&str; 2]) {
     }
     BOTH.iter()
         .for_each(|node| drop(nodes.sql(node, "START REPLICA SQL_THREAD")));
+    for peer in BOTH {
+        await_status(nodes, "n1", &format!("write conflict: nothing from {peer} is applied"));
+    }
 }
 
 pub(super) fn resolve_in_favour_of_n2(nodes: &Nodes) {
     nodes.sql("n1", CUSTOMERS);
     await_equal(nodes, "devices");
     write_concurrently(nodes, [ON_N1, ON_N2]);
-    for node in BOTH {
-        await_status(nodes, node, &format!("\"  {node}: id=1, mail=NULL"));
+    // Each conflict lists a row of both nodes. They differ in the version of n1's row: only n1 has the update.
+    for note in ["later on n1", "ann-on-n1"] {
+        await_status(nodes, "n1", note);
     }
     let status = nodes.sh("n1", "baton status").expect(1).stdout;
     for part in [
@@ -89,7 +93,6 @@ pub(super) fn rebuild_where_repair_is_impossible(nodes: &Nodes) {
     );
     await_equal(nodes, "marker");
     write_concurrently(nodes, ["INSERT INTO app.orders VALUES (1)"; 2]);
-    await_status(nodes, "n1", "write conflict");
     let refusal = words(&nodes.sh("n1", "baton repair --keep n1 --yes").expect(2).stdout);
     assert!(
         refusal.contains("a trigger would change more") && refusal.contains("baton rebuild n2"),
