@@ -27,6 +27,7 @@ fn repair_beside_a_primary() {
     let lab = Lab::pair();
     check(&lab, errant_maintenance_is_removed_from_the_history);
     check(&lab, a_repair_checks_again_once_it_has_the_lock);
+    check(&lab, a_duplicate_row_is_found_in_a_long_relay_log);
     check(&lab, a_memory_table_is_named_as_the_cause);
 }
 
@@ -70,6 +71,25 @@ fn a_repair_checks_again_once_it_has_the_lock(lab: &Lab) {
     drop(lock);
     assert!(late.join().unwrap().expect(1).stdout.contains("in the meantime"));
     assert_eq!(lab.rows(N2)[&7], 7);
+}
+
+/// With a second GTID domain, MariaDB's parallel applier no longer shows where it stopped.
+fn a_duplicate_row_is_found_in_a_long_relay_log(lab: &Lab) {
+    let domain = either("SET gtid_domain_id=9; ", "");
+    lab.sql(
+        N1,
+        &format!("{domain}CREATE TABLE app.large (id INT PRIMARY KEY, v LONGBLOB)"),
+    );
+    lab.same_rows(&[N1, N2]);
+    lab.sql(N1, "INSERT INTO app.large VALUES (1, REPEAT('x', 2000000))");
+    lab.write(N1, 8);
+    lab.same_rows(&[N1, N2]);
+    stop_at_row(lab, N2, 9);
+    if is_mariadb() {
+        assert_eq!(lab.status(N2, "Relay_Log_Pos"), "4");
+    }
+    repair(lab, 0);
+    assert_eq!(lab.same_rows(&[N1, N2])[&9], 9);
 }
 
 fn a_memory_table_is_named_as_the_cause(lab: &Lab) {

@@ -1,13 +1,16 @@
 //! Rows as the server's logs have them, read with the server's own tool: it knows every type of every version, and needs no
 //! account. It runs as the server's account, which wrote what it reads.
 
+use std::ops::Range;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::dialect::logs::Place;
 use crate::mysql::dialect::{Family, table::Table};
-use crate::mysql::server::daemon;
+use crate::mysql::gtid::GtidState;
+use crate::mysql::server::{daemon, log_events, log_files};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
@@ -15,6 +18,25 @@ use crate::sys::deadline::Deadline;
 const WINDOW: u64 = 1 << 19;
 const LIMIT: Duration = Duration::from_secs(20);
 pub(super) const ROW_HEADERS: [&str; 3] = ["### INSERT INTO ", "### UPDATE ", "### DELETE FROM "];
+
+/// The relay log file and the offsets of the first transaction that the server has not executed. With parallel workers, the
+/// applier's own position may be far behind that, so the search only starts in its file.
+///
+/// # Errors
+/// When the relay log is unreadable or encrypted, and at the deadline.
+pub(crate) fn next_transaction(
+    applier: &Place,
+    executed: &GtidState,
+    deadline: Deadline,
+) -> Result<Option<(PathBuf, Range<u64>)>> {
+    let files = log_files::list(&applier.file.with_extension(""))?;
+    for file in files.into_iter().skip_while(|file| *file != applier.file) {
+        if let Some(offsets) = log_events::find(&file, deadline, |gtid| !executed.covers(gtid))? {
+            return Ok(Some((file, offsets)));
+        }
+    }
+    Ok(None)
+}
 
 /// The first row with `key` that was inserted into the table behind this place: the values of its columns, as the tool writes them.
 /// None where it is not in the first transactions there.

@@ -1,6 +1,6 @@
 //! The rows that the next transaction in the relay log changes, read with the server's own tool.
 
-use super::{log_events, log_files, logged};
+use super::logged;
 use crate::error::Result;
 use crate::mysql::config::Config;
 use crate::mysql::dialect::Family;
@@ -23,8 +23,7 @@ pub(crate) struct RowChange {
     pub(crate) after: Option<Image>,
 }
 
-/// The changes of the first transaction that the server has not executed. With parallel workers, the applier's own position
-/// may be far behind that, so the search only starts in its file.
+/// The changes of the first transaction that the server has not executed.
 pub(crate) fn of_next_transaction(
     config: &Config,
     family: Family,
@@ -32,27 +31,22 @@ pub(crate) fn of_next_transaction(
     executed: &GtidState,
     deadline: Deadline,
 ) -> Result<Vec<RowChange>> {
-    let files = log_files::list(&applier.file.with_extension(""))?;
-    for file in files.iter().skip_while(|file| **file != applier.file) {
-        let Some(offsets) = log_events::find(file, deadline, |gtid| !executed.covers(gtid))? else {
-            continue;
-        };
-        let command = logged::tool(config, family)?.args([
-            format!("--start-position={}", offsets.start),
-            format!("--stop-position={}", offsets.end.min(offsets.start + WINDOW)),
-            file.display().to_string(),
-        ]);
-        let mut printed = Vec::new();
-        let result = command.pipe_to(&mut printed, deadline, deadline.remaining());
-        let changes = parse(&printed);
-        // It fails at the end of a log that is still being written, and has printed the rest by then.
-        return if changes.is_empty() || deadline.expired() {
-            result.map(|()| changes)
-        } else {
-            Ok(changes)
-        };
+    let Some((file, offsets)) = logged::next_transaction(applier, executed, deadline)? else {
+        return Ok(Vec::new());
+    };
+    let command = logged::tool(config, family)?.args([
+        format!("--start-position={}", offsets.start),
+        format!("--stop-position={}", offsets.end.min(offsets.start + WINDOW)),
+        file.display().to_string(),
+    ]);
+    let mut printed = Vec::new();
+    let result = command.pipe_to(&mut printed, deadline, deadline.remaining());
+    let changes = parse(&printed);
+    // It fails at the end of a log that is still being written, and has printed the rest by then.
+    if changes.is_empty() || deadline.expired() {
+        result?;
     }
-    Ok(Vec::new())
+    Ok(changes)
 }
 
 /// The changes up to the first commit.

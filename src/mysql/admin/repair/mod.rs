@@ -38,6 +38,8 @@ pub(crate) use errant::Errant;
 const ASK: Duration = Duration::from_secs(5);
 /// A replica that stopped long ago has much to execute. Nothing is lost when somebody ends the wait.
 const CATCH_UP: Duration = Duration::from_secs(24 * 60 * 60);
+/// How long the relay log is searched for the failed transaction.
+const SEARCH: Duration = Duration::from_secs(60);
 const STEP: Duration = Duration::from_millis(100);
 
 /// The replica on this node.
@@ -84,6 +86,18 @@ impl std::fmt::Display for Conflict {
     }
 }
 
+/// With several GTID domains, MariaDB's parallel applier resets its position to the oldest relay log when it stops. That position
+/// is still the best guess where the search fails, as in an encrypted relay log.
+fn failed_transaction(applier: Place, server: &Server) -> Place {
+    match logged::next_transaction(&applier, &server.gtids, Deadline::after(SEARCH)) {
+        Ok(Some((file, offsets))) => Place {
+            file,
+            position: offsets.start,
+        },
+        Ok(None) | Err(_) => applier,
+    }
+}
+
 impl Replica {
     /// The server of `resource` on this node.
     ///
@@ -123,7 +137,8 @@ impl Replica {
     /// When the server or its tools do not answer. The inner error: why no row is to be replaced.
     pub(crate) fn look(&self) -> Result<std::result::Result<Option<Conflict>, Refusal>> {
         let record = self.host()?.record()?;
-        let duplicate = match examine(&self.observe()?, &record) {
+        let server = self.observe()?;
+        let duplicate = match examine(&server, &record) {
             Ok(Some(duplicate)) => duplicate,
             Ok(None) => return Ok(Ok(None)),
             Err(refusal) => return Ok(Err(refusal)),
@@ -137,7 +152,7 @@ impl Replica {
             );
             return Ok(Err(Refusal::Rebuild(why)));
         }
-        let place = Place::of_applier(&mut connection)?;
+        let place = failed_transaction(Place::of_applier(&mut connection)?, &server);
         let Some(logged) = logged::inserted(&self.config, family, &place, &table, &duplicate.key)? else {
             let why = "cannot tell from the relay log which row the primary inserted";
             return Ok(Err(Refusal::Rebuild(why.to_owned())));
