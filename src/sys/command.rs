@@ -147,7 +147,12 @@ impl Command {
 
     /// Runs the program and demands exit status 0; returns its stdout.
     pub(crate) fn output(&self, deadline: Deadline) -> Result<String> {
-        let output = self.run(deadline)?;
+        self.output_with(&[], deadline)
+    }
+
+    /// Like [`Command::output`], with `input` on stdin.
+    pub(crate) fn output_with(&self, input: &[u8], deadline: Deadline) -> Result<String> {
+        let output = self.run_with(input, deadline)?;
         if output.status.success() {
             return Ok(output.stdout);
         }

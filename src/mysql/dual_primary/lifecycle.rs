@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::binlog_state;
 use super::node::Node;
 use crate::error::{Error, Result};
 use crate::mysql::admin::options;
@@ -69,8 +70,11 @@ fn start_read_only(node: &Node<'_>) -> Result<()> {
     node.cluster.reset_private(&node.stopping_attribute())?;
     let server = match node.host.liveness()? {
         Liveness::Running(_) => node.host.await_ready()?,
-        // Transactions that no client was told about are committed, and reach the peer like any others.
-        Liveness::Absent => node.host.launch(Recovery::Commit)?,
+        Liveness::Absent => {
+            binlog_state::initialize(config, context.deadline)?;
+            // Transactions that no client was told about are committed, and reach the peer like any others.
+            node.host.launch(Recovery::Commit)?
+        }
     };
     if !server.fully_read_only {
         node.host.make_read_only()?;

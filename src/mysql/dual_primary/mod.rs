@@ -8,6 +8,7 @@
 //! Only a recurring monitor makes a server writable. Pacemaker starts that monitor after the peer has handled the notification of
 //! the start, and runs one action of a resource at a time. So a peer that saw this node stopped has finished acting on that.
 
+mod binlog_state;
 mod conflict;
 mod decide;
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Write conflicts: how they are shown, and `baton repair --keep`.
 
+use lab::family::Family;
+
 use super::*;
 
 pub(super) const ALERT_PROGRAM: &str =
@@ -99,6 +101,13 @@ pub(super) fn rebuild_where_repair_is_impossible(nodes: &Nodes) {
         "{refusal}"
     );
     nodes.run_on_n1("baton rebuild n2 --yes");
+    if nodes.lab.family() == Family::MariaDb {
+        // Otherwise n2 would accept a request for an older GTID, and commits would hang after n1's next write.
+        let logs = nodes.sql("n2", "SHOW BINARY LOGS");
+        let first = logs.split_whitespace().next().unwrap();
+        let start = nodes.sql("n2", &format!("SELECT BINLOG_GTID_POS('{first}', 4)"));
+        assert!(start.contains("1-1-"), "{first} begins at {start}");
+    }
     nodes.until("n1", "baton status");
     for (node, id) in [("n1", 2), ("n2", 3)] {
         nodes.sql(node, &format!("INSERT INTO app.orders VALUES ({id})"));
