@@ -13,6 +13,7 @@ use crate::cluster::published_file;
 use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::health::service::Service;
 use crate::health::snapshot::{DIRECTORY, Snapshot};
 use crate::output;
 use crate::platform::systemd;
@@ -28,6 +29,8 @@ const UNSETTLED: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(100);
 /// How often the configuration is searched for new database resources.
 const DISCOVERY: Duration = Duration::from_secs(60);
+/// For how long a snapshot stands in while Pacemaker elects a coordinator. It must not become stale meanwhile.
+const ELECTION: Duration = Duration::from_secs(8);
 
 pub(crate) fn run() -> Result<Health> {
     systemd::notify("READY=1");
@@ -86,6 +89,8 @@ struct Observer {
     /// To the thread that sends alerts. It takes a snapshot only while it is idle, so a slow receiver delays nothing here.
     alerts: SyncSender<Snapshot>,
     server_responded: bool,
+    /// Until then the last snapshot is better than one from an election.
+    outlasts_election: Deadline,
     last_error: Option<String>,
 }
 
@@ -97,6 +102,7 @@ impl Observer {
             resource: resource.to_owned(),
             alerts,
             server_responded: false,
+            outlasts_election: Deadline::after(Duration::ZERO),
             last_error: None,
         }
     }
@@ -122,6 +128,12 @@ impl Observer {
             snapshot = self.take_snapshot(PATIENT)?;
         }
         self.server_responded = snapshot.own_server_responds();
+        // Without a coordinator Pacemaker reports no primary, and changes no role.
+        if snapshot.status.service != Service::Starting {
+            self.outlasts_election = Deadline::after(ELECTION);
+        } else if self.server_responded && !self.outlasts_election.expired() {
+            return Ok(());
+        }
         let json =
             serde_json::to_vec(&snapshot.without_rows()).map_err(|error| Error::os("encoding the snapshot", error))?;
         let _ = self.alerts.try_send(snapshot);

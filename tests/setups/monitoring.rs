@@ -22,6 +22,7 @@ const ROW: &str = "ann@example.com";
 fn a_failover_and_a_broken_replica_are_reported_and_routed_around() {
     let nodes = Nodes::start(2, Flavour::Trixie);
     go_through_a_failover(&nodes);
+    check_election_of_a_coordinator(&nodes);
 }
 
 #[test]
@@ -171,6 +172,32 @@ fn check_routes(nodes: &Nodes, primary: &str, replica: &str) {
     assert_eq!(cluster["primary"], primary);
     let user = nodes.run_on_n1("ps -o uid= -p $(systemctl show --value --property MainPID baton-serve)");
     assert_ne!(user.trim(), "0");
+}
+
+/// n2 is the primary. Pacemaker stops on the replica's node, which is its coordinator.
+fn check_election_of_a_coordinator(nodes: &Nodes) {
+    let (primary, coordinator) = match nodes.run_on_n1("crmadmin --dc_lookup --quiet").trim() {
+        "n1" => ("n2", "n1"),
+        _ => {
+            nodes.run_on_n1("baton switchover n1 --yes");
+            ("n1", "n2")
+        }
+    };
+    check_routes(nodes, primary, coordinator);
+    let answers = std::thread::scope(|scope| {
+        let election = scope.spawn(|| {
+            nodes.sh(coordinator, "systemctl stop pacemaker").expect(0);
+            nodes.until(primary, &format!("crmadmin --status {primary} | grep S_IDLE"));
+        });
+        let mut answers = Vec::new();
+        while !election.is_finished() {
+            answers.push(get(nodes, primary, "primary"));
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        election.join().unwrap();
+        answers
+    });
+    assert!(answers.iter().all(|(code, _)| *code == 200), "{answers:?}");
 }
 
 /// n2 is the primary.
