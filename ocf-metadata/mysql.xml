@@ -270,8 +270,8 @@ constraint was added. Otherwise no attribute is set, which makes failover slight
 </parameter>
 <parameter name="alone_after" required="0" reloadable="1">
 <longdesc lang="en">
-How long commits wait for a semi-synchronous acknowledgement while the replicas are unreachable but not known to be
-down. After that the primary falls back to asynchronous replication, and its monitor reports this until a replica
+How long commits wait while no semi-synchronous acknowledgement arrives and the replicas are not known to be down;
+baton setup sets 1s. After that the primary falls back to asynchronous replication, and its monitor reports this until a replica
 acknowledges again. The fallback itself loses no committed transaction, but while it lasts another node can be promoted
 only if it has every transaction. A duration such as 500ms, 5s or 2min; a plain number means seconds.
 </longdesc>

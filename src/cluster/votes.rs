@@ -1,12 +1,14 @@
 //! The votes of corosync, which say whether this part of the cluster may decide.
 
-use super::Tools;
+use super::{Cluster, Tools};
 use crate::error::{Error, Result};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Votes {
     /// The number of this node.
     pub(crate) own_id: u32,
+    /// Whether this part may decide.
+    pub(crate) quorate: bool,
     /// All votes of the cluster, whoever is here.
     pub(crate) expected: u32,
     /// The votes of this part.
@@ -32,10 +34,11 @@ impl Votes {
     }
 
     fn parse(text: &str) -> Option<Votes> {
-        let number = |name: &str| {
+        let word = |name: &str| {
             let value = text.lines().find_map(|line| line.strip_prefix(name))?;
-            value.split_whitespace().next()?.parse().ok()
+            value.split_whitespace().next()
         };
+        let number = |name: &str| word(name)?.parse().ok();
         let flags = text
             .lines()
             .find_map(|line| line.strip_prefix("Flags:"))
@@ -43,6 +46,7 @@ impl Votes {
         let has = |flag: &str| flags.split_whitespace().any(|known| known == flag);
         Some(Votes {
             own_id: number("Node ID:")?,
+            quorate: word("Quorate:") == Some("Yes"),
             two_node: has("2Node"),
             wait_for_all: has("WaitForAll"),
             expected: number("Expected votes:")?,
@@ -54,6 +58,13 @@ impl Votes {
     /// Whether the rest may still decide if one more node is lost.
     pub(crate) fn survive_another_loss(self) -> bool {
         self.here > self.needed
+    }
+}
+
+impl Cluster {
+    /// Asks Corosync, because the CIB and `crm_mon` learn of a lost quorum later.
+    pub(crate) fn has_quorum(&self) -> Result<bool> {
+        Ok(Votes::ask(&self.tools)?.quorate)
     }
 }
 

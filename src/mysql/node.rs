@@ -3,7 +3,7 @@
 //! `host/` is the real node. The simulator in `tests/simulator/` implements the same traits, so it runs the real actions.
 //! Nothing here decides anything.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::config::credentials::Login;
@@ -79,7 +79,7 @@ pub(crate) trait ClusterState {
     /// The last epoch; none when nobody was promoted yet, and without a cluster.
     fn epoch(&self) -> Result<Option<Epoch>>;
     fn store_epoch(&self, epoch: &Epoch) -> Result<()>;
-    /// Whether another node has this epoch in its copy of the configuration, or all other nodes are off.
+    /// Whether another node of a partition with quorum has this epoch in its copy of the CIB, or all other nodes are off.
     fn is_replicated(&self, epoch: &Epoch) -> Result<bool>;
     /// The epoch whose loss the operator accepted, see docs/recovery.md.
     fn accepted_loss(&self) -> Result<Option<u64>>;
@@ -108,6 +108,10 @@ pub(crate) trait Store {
     fn unchanged_for(&self, what: &str, value: &str) -> Result<Duration>;
     /// True once in each period: for what need not be compared each time.
     fn is_time_to_compare(&self, period: Duration) -> Result<bool>;
+    /// Notes on which nodes Pacemaker is about to stop the server.
+    fn announce_stops(&self, nodes: &[String]) -> Result<()>;
+    /// Those nodes, for a few seconds: Pacemaker does not tell when it gives up a stop.
+    fn announced_stops(&self) -> Result<BTreeSet<String>>;
     /// Identifies this boot of the machine.
     fn boot_id(&self) -> Result<String>;
     /// Waits, at most until the action's deadline.

@@ -10,6 +10,7 @@ use super::env::Env;
 pub(crate) enum Moment {
     PreStart,
     PostStart,
+    PreStop,
     PostStop,
     PrePromote,
     PostPromote,
@@ -21,6 +22,7 @@ impl Moment {
         match (kind, operation) {
             ("pre", "start") => Some(Moment::PreStart),
             ("post", "start") => Some(Moment::PostStart),
+            ("pre", "stop") => Some(Moment::PreStop),
             ("post", "stop") => Some(Moment::PostStop),
             ("pre", "promote") => Some(Moment::PrePromote),
             ("post", "promote") => Some(Moment::PostPromote),

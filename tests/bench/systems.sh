@@ -133,6 +133,8 @@ set_up_cluster() {
     on "$1" n1 'install /dev/stdin /usr/sbin/baton' <stage/usr/sbin/baton
     on "$1" n1 "baton setup n1 n2 $topology --address $(address "$1" service)/24 --client 10.97.${subnets[$1]}.1 --without-drill --yes \
         --fence 'fence_baton backend=docker pcmk_host_map=n1:$name-n1;n2:$name-n2'" </dev/null >/dev/null
+    # A fallback to asynchronous replication under load would flatter the throughput.
+    on "$1" n1 'crm_resource --resource db --set-parameter alone_after --parameter-value 20s' </dev/null >/dev/null
 }
 
 start_baton() {

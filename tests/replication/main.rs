@@ -39,6 +39,7 @@ mod received;
 mod repaired;
 mod restored;
 mod rows;
+mod stalls;
 mod statements;
 mod switchover;
 mod upgrade;

@@ -248,6 +248,7 @@ fn relay_log(it: &Observer) {
 
 fn semi_sync(it: &Observer) {
     let lab = &it.lab;
+    it.changes(N1, "/semi_sync/acknowledged", || lab.write(N1, 50));
     it.changes(N1, "/semi_sync/clients /semi_sync/connected", || {
         it.changes(N2, "/semi_sync/replica_acknowledges", || lab.stop_receiver(N2));
     });

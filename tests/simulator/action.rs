@@ -192,6 +192,7 @@ fn perform(stage: &Rc<Stage>, order: &Order, settings: Settings, instances: usiz
     let prepared = prepared(stage.node, order, settings, instances);
     let node = FakeNode {
         stage: Rc::clone(stage),
+        stops: RefCell::default(),
     };
     let resource = Resource {
         context: &prepared.0,

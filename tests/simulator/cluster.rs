@@ -69,7 +69,7 @@ impl ClusterState for FakeNode {
                 world.are_members(node, *other)
                     && copy.is_some_and(|copy| copy.number == epoch.number && copy.version == epoch.version)
             };
-            Ok(others.iter().any(has) || others.iter().all(off))
+            Ok(others.iter().any(has) && world.has_quorum(node) || others.iter().all(off))
         })
     }
 

@@ -1,5 +1,7 @@
 //! The fake node: the server and the memory that the real actions work with.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -19,6 +21,8 @@ use crate::sys::process;
 
 pub(super) struct FakeNode {
     pub(super) stage: Rc<Stage>,
+    /// Lasts for one action only, since nothing may depend on when an announcement expires.
+    pub(super) stops: RefCell<BTreeSet<String>>,
 }
 
 impl FakeNode {
@@ -263,16 +267,32 @@ impl Store for FakeNode {
     /// Monitors are as far apart as an exploration wants them: where too few replicas are connected, commits may always have
     /// waited for too long; else an acknowledgement is on its way, or lost. Appliers work.
     fn unchanged_for(&self, what: &str, so: &str) -> Result<Duration> {
-        Ok(match (what, so) {
-            ("waiting", "too few replicas") => Duration::MAX,
-            ("waiting", so) if !so.is_empty() => Duration::from_millis(1),
-            _ => Duration::ZERO,
+        if what != "waiting" || so.is_empty() {
+            return Ok(Duration::ZERO);
+        }
+        let too_few = self.own("too few replicas", |world, node| {
+            let semi_sync = observe(world, node).map(|server| server.semi_sync);
+            Ok(semi_sync.is_ok_and(|it| it.clients < it.waits_for()))
+        })?;
+        Ok(if too_few {
+            Duration::MAX
+        } else {
+            Duration::from_millis(1)
         })
     }
 
     /// It happens where there is another reason to look, too: one is enough to explore.
     fn is_time_to_compare(&self, _period: Duration) -> Result<bool> {
         Ok(false)
+    }
+
+    fn announce_stops(&self, nodes: &[String]) -> Result<()> {
+        self.stops.replace(nodes.iter().cloned().collect());
+        Ok(())
+    }
+
+    fn announced_stops(&self) -> Result<BTreeSet<String>> {
+        Ok(self.stops.borrow().clone())
     }
 
     /// Fakes write through: it makes no difference whether a machine ends or a server.

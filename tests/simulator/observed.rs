@@ -53,6 +53,8 @@ impl Fake {
                 most,
                 clients: replicas.iter().filter(|acknowledges| **acknowledges).count(),
                 connected: replicas.len(),
+                // Only `unchanged_for` looks at it.
+                acknowledged: 0,
                 unacknowledged: self.unacknowledged,
                 waiting: u64::try_from(self.waiting).unwrap(),
                 replica_enabled: self.replica_enabled,

@@ -307,6 +307,9 @@ fn steps(fence: &[usize], lists: &Lists, online: &dyn Fn(usize) -> bool) -> Vec<
         nodes.into_iter()
     };
     run(&mut lists.demote.iter().copied(), Operation::Demote);
+    if !lists.stop.is_empty() && lists.demote.is_empty() && fence.is_empty() {
+        run(&mut lists.promoted.iter().copied(), Operation::Notify("pre", "stop"));
+    }
     run(&mut lists.stop.iter().copied(), Operation::Stop);
     if !lists.stop.is_empty() {
         run(&mut staying(), Operation::Notify("post", "stop"));

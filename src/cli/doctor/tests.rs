@@ -40,6 +40,7 @@ const HEALTHY: &str = r#"<cib><configuration><crm_config><cluster_property_set i
 
 const THREE: Votes = Votes {
     own_id: 1,
+    quorate: true,
     expected: 3,
     here: 3,
     needed: 2,
@@ -269,6 +270,7 @@ fn fencing_must_reach_every_node_and_have_worked() {
 fn two_nodes_need_settings_of_their_own() {
     let pair = Votes {
         own_id: 1,
+        quorate: true,
         expected: 2,
         here: 2,
         needed: 1,

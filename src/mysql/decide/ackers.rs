@@ -59,9 +59,11 @@ pub(crate) struct Situation<'a> {
     pub(crate) statuses: &'a BTreeMap<String, AckerStatus>,
     /// Nodes on which certainly no server of this resource runs.
     pub(crate) gone: &'a BTreeSet<String>,
+    /// Nodes whose server Pacemaker is about to stop. They stay on the list, but no commit should depend on them.
+    pub(crate) stopping: &'a BTreeSet<String>,
     pub(crate) semi_sync: &'a SemiSync,
-    /// How many ackers still fetch what they missed: a commit would wait until they have all of that.
-    pub(crate) behind: usize,
+    /// How many ackers still fetch what they missed, or cannot be reached: a commit would wait for them.
+    pub(crate) not_ready: usize,
     /// Commits wait for an acknowledgement that will not come, or have waited for too long.
     pub(crate) stalled: bool,
     /// Since the baseline last moved, commits ended without an acknowledgement. Their clients may have been told OK.
@@ -94,12 +96,13 @@ pub(crate) fn list_step(now: &Situation<'_>) -> ListStep {
         let status = now.statuses.get(node);
         status.is_some_and(|status| status.generation.unwrap_or(0) < now.epoch.generation)
     };
+    let staying = ackers.keys().filter(|node| !now.stopping.contains(*node)).count();
     let wanted = match now.stalled || ackers.keys().any(is_outdated) {
         true => 0,
-        false => wanted(now.policy, now.instances, now.semi_sync.most, ackers.len()),
+        false => wanted(now.policy, now.instances, now.semi_sync.most, staying),
     };
     // With fewer replicas than that, the clients would only wait.
-    let ready = now.semi_sync.clients.min(ackers.len().saturating_sub(now.behind));
+    let ready = now.semi_sync.clients.min(ackers.len().saturating_sub(now.not_ready));
     if waits < wanted && ready >= wanted && waits >= now.epoch.required {
         return ListStep::WaitFor(wanted);
     }

@@ -96,6 +96,7 @@ pub(crate) fn server() -> Server {
             clients: 0,
             connected: 0,
             waiting: 0,
+            acknowledged: 0,
             unacknowledged: 0,
             replica_enabled: true,
             replica_acknowledges: true,

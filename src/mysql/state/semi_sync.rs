@@ -24,6 +24,8 @@ pub(crate) struct SemiSync {
     pub(crate) connected: usize,
     /// Sessions that wait for an acknowledgement right now.
     pub(crate) waiting: u64,
+    /// Commits that were acknowledged since the server was started.
+    pub(crate) acknowledged: u64,
     /// Commits that ended without an acknowledgement since the server was started. Their clients may have been told OK.
     pub(crate) unacknowledged: u64,
     /// This replica is configured to acknowledge, from its next connection on.

@@ -3,6 +3,7 @@
 use crate::cluster::configuration::{DUAL_PRIMARY_AGENT, writable_attribute};
 use crate::cluster::crm::{Object, Operation, pairs};
 use crate::setup::spec::{ClusterSpec, default_resource};
+use crate::setup::timing::EARLY_FALLBACK;
 
 /// Without a virtual IP, this resource decides which of two nodes wins a fencing race.
 const TIEBREAKER: &str = "db-tiebreaker";
@@ -17,9 +18,15 @@ pub(super) fn adapt(spec: &ClusterSpec, objects: Vec<Object>) -> Vec<Object> {
     for mut object in objects {
         match &mut object {
             Object::Primitive {
-                id, agent, operations, ..
+                id,
+                agent,
+                params,
+                operations,
+                ..
             } if *id == default_resource().id => {
                 DUAL_PRIMARY_AGENT.clone_into(agent);
+                // Here it would stop a node whose replication is interrupted for a second.
+                params.retain(|(name, _)| name != EARLY_FALLBACK.0);
                 operations.retain(|operation| ["start", "stop", "notify"].contains(&operation.name.as_str()));
                 operations.push(monitor(1));
             }

@@ -14,7 +14,7 @@ use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
 };
-use crate::setup::timing::{FENCING_DELAY, Timing};
+use crate::setup::timing::{EARLY_FALLBACK, FENCING_DELAY, Timing};
 use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE, Vips};
 
 impl Layout<'_> {
@@ -117,7 +117,7 @@ pub(super) fn database(
     let primitive = Object::Primitive {
         id: resource.id.clone(),
         agent: "ocf:baton:mysql".to_owned(),
-        params: [params, pairs(timeouts.agent), extra].concat(),
+        params: [params, pairs(timeouts.agent), pairs(&[EARLY_FALLBACK]), extra].concat(),
         meta: Vec::new(),
         operations: vec![
             operation("start", 0, 300, &[]),

@@ -1,17 +1,75 @@
 //! Replicas whose acknowledgements the primary waits for go away.
 
 use lab::Fault::{Freeze, PowerOff, PowerOn};
-use lab::family::both;
+use lab::family::{Words, both};
 
 use super::{
-    FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, Scenario,
-    release,
+    FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_0, MYSQL_8_4,
+    Scenario, release, test,
 };
-use crate::script::Expect::{APrimary, NoFailover, Prints, Silence};
-use crate::script::Step::{Expect, Hit, Write};
+use crate::script::Expect::{APrimary, NoFailover, Prints, Silence, Whole};
+use crate::script::Step::{self, Baton, Expect, Hit, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
 
+/// In both directions, between the two nodes only.
+const BLOCK_PORT: Words = both(
+    "nft 'table inet site { \
+     chain in { type filter hook input priority -10; ip saddr {primary} tcp dport 3306 drop; }; \
+     chain out { type filter hook output priority -10; ip daddr {primary} tcp dport 3306 drop; }; }'",
+);
+
+/// The stalls that the primary has logged since `FORGET_STALLS`.
+const STALLS: &str = "tail --lines +$(cat /run/log-mark) /var/log/pacemaker/pacemaker.log | grep 'commits have had no'";
+const FORGET_STALLS: Step = Shell(
+    Primary,
+    both("wc --lines </var/log/pacemaker/pacemaker.log >/run/log-mark"),
+);
+
 pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "replication-port-blocked",
+        story: "a firewall drops port 3306 between the nodes, and clients retry: the primary continues alone",
+        runs: &[test(MARIADB, 2), release(MYSQL_8_0, 2)],
+        bound: 3,
+        script: &[
+            Shell(Replica, BLOCK_PORT),
+            Expect(Prints(
+                Primary,
+                "baton status",
+                &[both("has fallen back to asynchronous")],
+            )),
+            Expect(APrimary),
+            Expect(NoFailover(3)),
+            Shell(Replica, both("nft delete table inet site")),
+            Expect(Whole),
+        ],
+    },
+    Scenario {
+        name: "only-replica-frozen",
+        story: "SIGSTOP to the server of the only replica: the primary continues before Pacemaker restarts it",
+        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        bound: 3,
+        script: &[
+            FORGET_STALLS,
+            Hit(Replica, Freeze),
+            Expect(Prints(Primary, STALLS, &[both("no semi-sync acknowledgement")])),
+            Expect(APrimary),
+        ],
+    },
+    Scenario {
+        name: "only-replica-restarted",
+        story: "the only replica goes into standby and comes back: no commit waits for it",
+        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        bound: 1,
+        script: &[
+            FORGET_STALLS,
+            Baton(Primary, "standby {replica} --yes"),
+            Expect(APrimary),
+            Expect(Prints(Primary, STALLS, &[both("exit status 1")])),
+            Baton(Primary, "unstandby {replica}"),
+            Expect(Whole),
+        ],
+    },
     Scenario {
         name: "replica-frozen",
         story: "SIGSTOP to the server of one of two replicas",
@@ -25,9 +83,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
-        // Until the node is proven to be off, it might be that others follow it: the primary must not go on alone.
+        // Until Corosync has formed a new membership, the others might follow another primary: this one must not go on alone.
         name: "last-replica-lost",
-        story: "the last replica loses power: commits wait until it is fenced, then the primary goes on alone",
+        story: "the last replica loses power: commits wait until Corosync has noticed, then the primary goes on alone",
         runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 10,
         script: &[

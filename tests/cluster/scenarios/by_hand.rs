@@ -111,24 +111,17 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
-        // `alone_after` is 20 s. Clients that gave up waiting leave their sessions behind: the server has room for them.
         name: "replication-account-locked",
         story: "the replicas' account is locked, and they lose their connections: the primary goes on alone",
         runs: &[release(MARIADB, 3)],
-        bound: 25,
+        bound: 3,
         script: &[
-            Sql(
-                Primary,
-                both("SET GLOBAL max_connections = 2000; ALTER USER baton_replica@'%' ACCOUNT LOCK"),
-            ),
+            Sql(Primary, both("ALTER USER baton_replica@'%' ACCOUNT LOCK")),
             Shell(Primary, END_REPLICATION),
             Write(1),
             Expect(Shows(Primary, both("back to asynchronous"), 5)),
             Expect(APrimary),
-            Sql(
-                Primary,
-                both("ALTER USER baton_replica@'%' ACCOUNT UNLOCK; SET GLOBAL max_connections = 151"),
-            ),
+            Sql(Primary, both("ALTER USER baton_replica@'%' ACCOUNT UNLOCK")),
             Expect(Whole),
         ],
     },

@@ -2,7 +2,7 @@
 
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, Scenario, release};
+use super::{DEBIAN_12, EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, Scenario, release};
 use crate::script::Expect::{APrimary, ClosedWithin, NoFailover, PrimaryOn, Silence, Whole};
 use crate::script::Step::{self, Baton, Busy, Cluster, Expect, Move, Session, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -83,6 +83,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 12,
         script: &[
+            LATE_FALLBACK,
             Shell(Replica, DEAF),
             Shell(Sibling, DEAF),
             Write(1),
@@ -93,6 +94,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Sibling, HEARS_AGAIN),
             Cluster("crm_resource --resource db-clone --meta --delete-parameter target-role"),
             Expect(APrimary),
+            EARLY_FALLBACK,
         ],
     },
     Scenario {

@@ -128,6 +128,13 @@ const FENCED_NODES_REBOOT: Step = Cluster("crm_attribute --name stonith-action -
 const SLOW_FENCING: Step = Cluster("crm_resource --resource fence --set-parameter delay --parameter-value 6");
 const QUICK_FENCING: Step = Cluster("crm_resource --resource fence --delete-parameter delay");
 
+/// For scenarios that need commits to keep waiting. A new cluster falls back to asynchronous replication after a second.
+const LATE_FALLBACK: Step = Cluster(
+    "crm_resource --resource db --set-parameter alone_after --parameter-value 20s && \
+     for attempt in 1 2 3 4 5 6; do crm_resource --wait --timeout 5s && break; done",
+);
+const EARLY_FALLBACK: Step = Cluster("crm_resource --resource db --set-parameter alone_after --parameter-value 1s");
+
 /// What a monitor asks for where a server runs with other settings than the resource has.
 pub(crate) const RESTART_DATABASE: Step = Cluster("crm_resource --restart --resource db-clone >/dev/null");
 

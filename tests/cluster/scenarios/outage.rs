@@ -3,7 +3,9 @@
 use lab::Fault::{PowerOff, PowerOn};
 use lab::family::{Family, Words, both};
 
-use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_4, Scenario, release};
+use super::{
+    EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, Scenario, release,
+};
 use crate::script::Expect::{APrimary, NewPrimary, Nobody, Prints, Says};
 use crate::script::Step::{Cluster, Expect, Hit, In, Measure, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -60,6 +62,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         bound: 25,
         script: &[
             FENCED_NODES_STAY_OFF,
+            LATE_FALLBACK,
             Shell(Primary, SEND_NOTHING),
             Write(1),
             Hit(Primary, PowerOff),
@@ -78,6 +81,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("[ n1 n2 n3 ]")],
             )),
             FENCED_NODES_REBOOT,
+            EARLY_FALLBACK,
             Measure,
             Cluster("crm_resource --resource db-clone --meta --delete-parameter target-role"),
             Expect(APrimary),

@@ -3,7 +3,9 @@
 use lab::Fault::{Kill, PowerOff, PowerOn};
 use lab::family::{Words, both};
 
-use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_4, Scenario, release};
+use super::{
+    EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, Scenario, release,
+};
 use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, PrimaryOn, Prints, Verdict};
 use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Leave, Measure, Session, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
@@ -139,6 +141,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         runs: &[release(MARIADB, 3)],
         bound: 10,
         script: &[
+            LATE_FALLBACK,
             Shell(Sibling, REJECT_REPLICATION),
             Expect(Verdict(&[
                 DEGRADED,
@@ -151,6 +154,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Replica, RESTORE_NETWORK),
             Shell(Sibling, RESTORE_NETWORK),
             Expect(APrimary),
+            EARLY_FALLBACK,
             FINE,
         ],
     },

@@ -229,6 +229,7 @@ fn tools(state: &Path, how: &str) -> PathBuf {
     for tool in [
         "attrd_updater",
         "cibadmin",
+        "corosync-quorumtool",
         "crm_attribute",
         "crm_mon",
         "crm_node",

@@ -311,7 +311,9 @@ fn publish_readable(resource: &Resource<'_>, readable: Readable) -> Result<()> {
     if is_disconnected && duration.is_ok_and(|duration| duration < resource.config.policy.max_lag) {
         return Ok(());
     }
-    resource.cluster.set_readable(readable == Readable::Yes)
+    let stops = resource.store.announced_stops().unwrap_or_default();
+    let is_stopping = stops.contains(resource.cluster.own_name());
+    resource.cluster.set_readable(readable == Readable::Yes && !is_stopping)
 }
 
 /// For the score alone, Pacemaker promotes another node, and kills the monitor of this primary before it demotes it. If it

@@ -23,7 +23,11 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     match resource.context.notify.moment {
         Some(Moment::PrePromote) => log::phase("report position", || report_position(resource))?,
         Some(Moment::PostPromote) => after_promotion(resource),
-        Some(Moment::PostStart | Moment::PostStop) => replicas_changed(resource)?,
+        Some(Moment::PreStop) => before_stop(resource)?,
+        Some(Moment::PostStart | Moment::PostStop) => {
+            resource.store.announce_stops(&[])?;
+            check_replicas(resource, &resource.context.notify.stopped())?;
+        }
         Some(Moment::PreDemote) => before_demotion(resource)?,
         Some(Moment::PreStart) | None => {}
     }
@@ -137,8 +141,22 @@ fn after_promotion(resource: &Resource<'_>) {
     }
 }
 
-/// The primary checks its list at once: commits may wait for a replica that was just stopped or fenced.
-fn replicas_changed(resource: &Resource<'_>) -> Result<()> {
+/// Before a replica stops, it sends its readers away, and the primary stops waiting for it. Either change makes Pacemaker
+/// recalculate its transition, so neither is made during a failover or switchover.
+fn before_stop(resource: &Resource<'_>) -> Result<()> {
+    let notify = &resource.context.notify;
+    if notify.primary_now().is_none() {
+        return resource.store.announce_stops(&[]);
+    }
+    resource.store.announce_stops(notify.stops())?;
+    if notify.stops().iter().any(|node| node == resource.cluster.own_name()) {
+        return resource.cluster.set_readable(false);
+    }
+    check_replicas(resource, &[])
+}
+
+/// The primary checks its list at once. `stopped` are the nodes whose server was just stopped or fenced.
+fn check_replicas(resource: &Resource<'_>, stopped: &[String]) -> Result<()> {
     if resource.store.record()?.role != Role::Primary {
         return Ok(());
     }
@@ -146,7 +164,7 @@ fn replicas_changed(resource: &Resource<'_>) -> Result<()> {
     let Seen::Running(_, Answer::Server(server)) = look(resource)? else {
         return Ok(());
     };
-    let gone = resource.context.notify.stopped().into_iter().collect();
+    let gone = stopped.iter().cloned().collect();
     log::phase("acknowledgements", || ackers::check(resource, &server, &gone)).map(drop)
 }
 

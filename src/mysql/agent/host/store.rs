@@ -1,5 +1,6 @@
 //! What outlives a process: this node's record, durable when written, and what is only worth remembering until the next boot.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -14,6 +15,9 @@ use crate::sys::process;
 const DIRECTORY: &str = "/var/lib/baton";
 /// So often a quarantined node looks for new data.
 const PERIOD: Duration = Duration::from_secs(60);
+/// The mark with the announced stops, and how long it counts. A stop ends replication as soon as it begins.
+const STOPS: &str = "stops";
+const STOPS_BEGIN: Duration = Duration::from_secs(10);
 
 /// The directory of one resource on this node.
 pub(crate) fn directory(instance: &str) -> PathBuf {
@@ -89,6 +93,20 @@ impl Store for Host<'_> {
 
     fn is_time_to_compare(&self, period: Duration) -> Result<bool> {
         self.is_due("compared", period)
+    }
+
+    fn announce_stops(&self, nodes: &[String]) -> Result<()> {
+        self.mark_as(STOPS, &nodes.join(" "))
+    }
+
+    fn announced_stops(&self) -> Result<BTreeSet<String>> {
+        let path = self.mark(STOPS);
+        if age(&path).is_none_or(|age| age > STOPS_BEGIN) {
+            return Ok(BTreeSet::new());
+        }
+        let names = files::read(&path)?.unwrap_or_default();
+        let names = String::from_utf8_lossy(&names);
+        Ok(names.split_whitespace().map(str::to_owned).collect())
     }
 
     fn boot_id(&self) -> Result<String> {

@@ -5,19 +5,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::delivery::{ASK, is_stalled, is_undelivered, not_ready};
 use crate::cluster::Running;
 use crate::error::{During, Error, Result};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::ackers::{ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step};
 use crate::mysql::gtid::Position;
+use crate::mysql::node::Database;
 use crate::mysql::state::{Epoch, Record, Server};
 use crate::ocf::log;
 
 /// No situation needs more steps than: wait for more, write, wait for fewer. If the list changes more often than that, the
 /// next monitor goes on.
 const STEPS: usize = 8;
-/// How long an acker may take to say what it received.
-const ASK: Duration = Duration::from_secs(1);
 
 /// How often a primary with nothing else to do verifies the epoch in the CIB, and what its ackers received.
 const COMPARE: Duration = Duration::from_secs(60);
@@ -36,6 +36,7 @@ pub(crate) enum Checked {
 /// What was found before the first step.
 struct Findings {
     position: Position,
+    stopping: BTreeSet<String>,
     /// One of the steps puts these right.
     stalled: bool,
     unacknowledged: bool,
@@ -52,13 +53,14 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<St
     };
     let mut findings = Findings {
         position: server.binlog_position.clone(),
+        stopping: resource.store.announced_stops()?,
         stalled: is_stalled(resource, server, own)?,
         unacknowledged: server.semi_sync.unacknowledged != record.unacknowledged,
     };
     let policy = resource.config.policy;
     let settled = is_settled(own, &server.semi_sync, policy, resource.context.instances);
-    let nothing_new = settled && gone.is_empty() && !findings.stalled && !findings.unacknowledged;
-    if nothing_new {
+    let all_stay = gone.is_empty() && findings.stopping.is_empty();
+    if settled && all_stay && !findings.stalled && !findings.unacknowledged {
         if !resource.store.is_time_to_compare(COMPARE)? {
             return Ok(Checked::Settled);
         }
@@ -115,15 +117,18 @@ fn step(
         return Ok(false);
     };
     statuses.retain(|node, _| running.active.contains(node));
+    // A node that is about to be fenced is announced too, and may still win the race.
+    findings.stopping.retain(|node| running.online.contains(node));
     let gone = leaving(resource, own, gone, &running);
     let mut database = resource.server.connect()?;
     // Read last: so this position has everything that the leaving replicas acknowledged.
     let server = database.observe()?;
     let mut situation = Situation {
-        behind: 0,
+        not_ready: 0,
         epoch: own,
         statuses: &statuses,
         gone: &gone,
+        stopping: &findings.stopping,
         semi_sync: &server.semi_sync,
         stalled: findings.stalled,
         unacknowledged: findings.unacknowledged,
@@ -131,7 +136,7 @@ fn step(
         instances: resource.context.instances,
     };
     if matches!(list_step(&situation), ListStep::WaitFor(more) if more > server.semi_sync.waits_for()) {
-        situation.behind = behind(resource, own, &findings.position);
+        situation.not_ready = not_ready(resource, own, &findings.position);
     }
     match list_step(&situation) {
         ListStep::Nothing => return Ok(false),
@@ -153,40 +158,23 @@ fn step(
                 log::warning("commits keep waiting: no other node has the new list of semi-sync replicas yet");
                 return Ok(false);
             }
-            if fewer > 0 {
-                database.enable_semi_sync(fewer)?;
-            } else {
-                log::warning("falling back to asynchronous replication: new commits may exist only on this node");
-                database.disable_semi_sync()?;
-                findings.stalled = false;
-            }
+            wait_for(database.as_mut(), fewer)?;
+            findings.stalled = false;
         }
-        ListStep::WaitFor(acknowledgements) => {
-            log::info(&format!(
-                "commits now wait for {acknowledgements} semi-sync acknowledgements"
-            ));
-            database.enable_semi_sync(acknowledgements)?;
-        }
+        ListStep::WaitFor(more) => wait_for(database.as_mut(), more)?,
     }
     Ok(true)
 }
 
-/// Whether too few ackers have what this primary committed, for example because a replica outside the cluster acknowledges.
-fn is_undelivered(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> bool {
-    // MariaDB's position includes commits that still wait for their ACK.
-    let none_waits = |server: &Server| server.semi_sync.waiting == 0;
-    none_waits(server)
-        && behind(resource, epoch, &server.gtids.resume_position()) + epoch.required > epoch.ackers.len()
-        && resource.observe().is_ok_and(|later| none_waits(&later))
-}
-
-/// How many ackers have not received what the primary had a moment ago. One that cannot be asked may acknowledge all the same.
-fn behind(resource: &Resource<'_>, epoch: &Epoch, position: &Position) -> usize {
-    let answers = epoch.ackers.keys().map(|acker| resource.cluster.ask(acker, ASK));
-    answers
-        .flatten()
-        .filter(|theirs| !theirs.gtids.has_received(position))
-        .count()
+fn wait_for(database: &mut dyn Database, acknowledgements: usize) -> Result<()> {
+    if acknowledgements == 0 {
+        log::warning("falling back to asynchronous replication: new commits may exist only on this node");
+        return database.disable_semi_sync();
+    }
+    log::info(&format!(
+        "commits now wait for {acknowledgements} semi-sync acknowledgements"
+    ));
+    database.enable_semi_sync(acknowledgements)
 }
 
 /// Writes this node's own copy first: if the cluster does not get it, the next monitor notices the difference.
@@ -207,44 +195,6 @@ fn write(resource: &Resource<'_>, record: &Record, epoch: Epoch, unacknowledged:
         .cluster
         .store_epoch(&epoch)
         .during("writing the list of semi-sync replicas to the CIB")
-}
-
-/// Whether commits wait for acknowledgements that will not come: because they have waited too long, or because enough ackers
-/// received everything, and their acknowledgements were lost with a connection.
-fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> Result<bool> {
-    let waits = server.semi_sync.waits_for();
-    if waits == 0 {
-        return Ok(false);
-    }
-    let few = server.semi_sync.clients < waits;
-    // As long as a replica acknowledges, the position of a busy server moves all the time.
-    let standstill = match server.semi_sync.waiting {
-        0 => String::new(),
-        _ if few => "too few replicas".to_owned(),
-        _ => server.binlog_position.to_string(),
-    };
-    let lasts = resource.store.unchanged_for("waiting", &standstill)?;
-    if standstill.is_empty() || lasts.is_zero() {
-        return Ok(false);
-    }
-    if lasts >= resource.config.policy.alone_after {
-        log::warning(&format!("commits have been blocked for {} s", lasts.as_secs()));
-        return Ok(true);
-    }
-    if few {
-        return Ok(false);
-    }
-    let received = epoch.ackers.keys().filter(|acker| {
-        let theirs = resource.cluster.ask(acker, ASK);
-        theirs.is_ok_and(|theirs| theirs.gtids.has_received(&server.binlog_position))
-    });
-    let lost = received.count() >= waits;
-    if lost {
-        log::warning(
-            "commits are waiting for acknowledgements that were lost when a connection closed: releasing them",
-        );
-    }
-    Ok(lost)
 }
 
 /// The ackers that leave the list: those in `gone`, and those on which, as Pacemaker says, no server runs, if none answers there. One

@@ -2,6 +2,7 @@
 
 pub(crate) mod ackers;
 pub(crate) mod acknowledge;
+mod delivery;
 pub(crate) mod detached;
 pub(crate) mod follow;
 pub(crate) mod source;

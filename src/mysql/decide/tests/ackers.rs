@@ -45,10 +45,11 @@ fn next(epoch: &Epoch, requests: &[(&str, Request)], gone: &[&str], semi_sync: &
     };
     let gone: BTreeSet<String> = gone.iter().map(|node| (*node).to_owned()).collect();
     list_step(&Situation {
-        behind: 0,
+        not_ready: 0,
         epoch,
         statuses: &requests.iter().map(status).collect(),
         gone: &gone,
+        stopping: &BTreeSet::new(),
         semi_sync,
         stalled,
         unacknowledged: false,

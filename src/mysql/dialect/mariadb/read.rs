@@ -19,7 +19,7 @@ pub(crate) const VARIABLES: &str = "SELECT VERSION() AS version, @@server_id AS 
 /// Counters of semi-synchronous replication. Not from the information schema: its tables of text are written to disk.
 pub(crate) const SEMI_SYNC_STATUS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN \
     ('Rpl_semi_sync_master_clients', 'Rpl_semi_sync_master_wait_sessions', 'Rpl_semi_sync_master_status', \
-    'Rpl_semi_sync_master_no_tx', \
+    'Rpl_semi_sync_master_yes_tx', 'Rpl_semi_sync_master_no_tx', \
     'Rpl_semi_sync_slave_status')";
 
 /// One row for every replica that is connected.
@@ -89,6 +89,7 @@ pub(crate) fn server(variables: &Row, replica: Option<&Row>, counters: &[Row], r
             most: 1,
             clients: counters.count("Rpl_semi_sync_master_clients")?,
             connected: replicas,
+            acknowledged: counters.number(&["Rpl_semi_sync_master_yes_tx"])?,
             unacknowledged: counters.count("Rpl_semi_sync_master_no_tx")? as u64,
             waiting: counters.count("Rpl_semi_sync_master_wait_sessions")? as u64,
         },

@@ -4,11 +4,12 @@ use crate::mysql::config::credentials::{Credentials, Secret};
 use crate::mysql::connection::Row;
 use crate::mysql::dialect::status::FILTERS;
 
-fn counters() -> [Row; 5] {
+fn counters() -> [Row; 6] {
     [
         ("Rpl_semi_sync_master_clients", "2"),
         ("Rpl_semi_sync_master_wait_sessions", "0"),
         ("Rpl_semi_sync_master_status", "OFF"),
+        ("Rpl_semi_sync_master_yes_tx", "0"),
         ("Rpl_semi_sync_master_no_tx", "0"),
         ("Rpl_semi_sync_slave_status", "ON"),
     ]

@@ -133,6 +133,7 @@ fn semi_sync(variables: &Named<'_>, status: &Named<'_>, replicas: usize) -> Resu
         most: usize::from(u16::MAX),
         clients: status.count(&format!("{source}_clients"))?,
         connected: replicas,
+        acknowledged: status.number(&[&format!("{source}_yes_tx")])?,
         unacknowledged: status.count(&format!("{source}_no_tx"))? as u64,
         waiting: status.count(&format!("{source}_wait_sessions"))? as u64,
         replica_enabled: can_acknowledge && variables.is_on(&[&format!("{replica}_enabled")])?,

@@ -35,10 +35,11 @@ const REPLICA: [(&str, &str); 22] = [
     ("read_only", "ON"),
 ];
 
-const COUNTERS: [(&str, &str); 5] = [
+const COUNTERS: [(&str, &str); 6] = [
     ("Rpl_semi_sync_replica_status", "ON"),
     ("Rpl_semi_sync_source_status", "OFF"),
     ("Rpl_semi_sync_source_clients", "0"),
+    ("Rpl_semi_sync_source_yes_tx", "0"),
     ("Rpl_semi_sync_source_no_tx", "0"),
     ("Rpl_semi_sync_source_wait_sessions", "0"),
 ];

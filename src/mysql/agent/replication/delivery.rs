@@ -1,0 +1,85 @@
+//! What the primary can find out about its semi-sync replicas: what they have received, and whether commits wait for them in vain.
+
+use std::time::Duration;
+
+use crate::error::{Error, Result};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::gtid::Position;
+use crate::mysql::state::{Epoch, Server};
+use crate::ocf::log;
+
+/// How long a replica may take to answer.
+pub(super) const ASK: Duration = Duration::from_secs(1);
+
+/// Whether a replica has received a position.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Delivery {
+    Received,
+    Behind,
+    /// Its server hangs, or the network does not lead there.
+    Unreachable,
+    /// Its server runs but does not tell, for example because it has no free connection.
+    Unknown,
+}
+
+/// How many listed replicas are in one of these states.
+fn count(resource: &Resource<'_>, epoch: &Epoch, position: &Position, states: &[Delivery]) -> usize {
+    let delivery = |replica: &String| match resource.cluster.ask(replica, ASK) {
+        Ok(theirs) if theirs.gtids.has_received(position) => Delivery::Received,
+        Ok(_) => Delivery::Behind,
+        Err(error) if matches!(error.cause(), Error::Silent { .. } | Error::Connection { .. }) => Delivery::Unreachable,
+        Err(_) => Delivery::Unknown,
+    };
+    let found = epoch.ackers.keys().map(delivery);
+    found.filter(|state| states.contains(state)).count()
+}
+
+/// How many replicas would keep a commit waiting. The server's own count does not show that: it includes a dead connection
+/// for up to a quarter of an hour.
+pub(super) fn not_ready(resource: &Resource<'_>, epoch: &Epoch, position: &Position) -> usize {
+    count(resource, epoch, position, &[Delivery::Behind, Delivery::Unreachable])
+}
+
+/// Whether too few replicas have what this primary committed, for example because a replica outside the cluster acknowledges.
+pub(super) fn is_undelivered(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> bool {
+    // MariaDB's position includes commits that still wait for their ACK.
+    if server.semi_sync.waiting > 0 {
+        return false;
+    }
+    let behind = count(resource, epoch, &server.gtids.resume_position(), &[Delivery::Behind]);
+    behind + epoch.required > epoch.ackers.len() && resource.observe().is_ok_and(|later| later.semi_sync.waiting == 0)
+}
+
+/// Whether commits wait for acknowledgements that will not come: none has arrived for `alone_after`, or enough replicas have
+/// received everything, and their acknowledgements were lost with a connection.
+pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch) -> Result<bool> {
+    let semi_sync = &server.semi_sync;
+    let waits = semi_sync.waits_for();
+    let is_waiting = waits > 0 && semi_sync.waiting > 0;
+    // Not the binary log's position, which moves whenever another client begins to wait.
+    let progress = match is_waiting {
+        true => semi_sync.acknowledged.to_string(),
+        false => String::new(),
+    };
+    let lasts = resource.store.unchanged_for("waiting", &progress)?;
+    if !is_waiting || lasts.is_zero() {
+        return Ok(false);
+    }
+    if lasts >= resource.config.policy.alone_after {
+        log::warning(&format!(
+            "commits have had no semi-sync acknowledgement for {:.1} s",
+            lasts.as_secs_f64()
+        ));
+        return Ok(true);
+    }
+    if semi_sync.clients < waits {
+        return Ok(false);
+    }
+    let is_lost = count(resource, epoch, &server.binlog_position, &[Delivery::Received]) >= waits;
+    if is_lost {
+        log::warning(
+            "commits are waiting for acknowledgements that were lost when a connection closed: releasing them",
+        );
+    }
+    Ok(is_lost)
+}
