@@ -163,7 +163,7 @@ impl Configuration {
         Some(node.text("uname").to_owned())
     }
 
-    fn section(&self, name: &str) -> Option<&Element> {
+    pub(super) fn section(&self, name: &str) -> Option<&Element> {
         self.0.child("configuration")?.child(name)
     }
 

@@ -6,6 +6,7 @@ mod attributes;
 pub(crate) mod configuration;
 pub(crate) mod corosync;
 pub(crate) mod crm;
+pub(crate) mod fencing;
 mod published;
 pub(crate) mod readers;
 pub(crate) mod status;

@@ -25,7 +25,7 @@ mod state;
 mod stop;
 mod sysctl;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::process::ExitCode;
 
 use crate::error::{Error, Result};
@@ -44,6 +44,22 @@ pub(crate) use routed::default_interface;
 pub(crate) fn present(like: IpAddr) -> Result<Vec<(IpAddr, u8)>> {
     let entries = addresses::all(&mut Netlink::open()?, like)?.into_iter();
     Ok(entries.map(|entry| (entry.address.ip, entry.address.prefix)).collect())
+}
+
+/// The gateway of the default route, preferably for IPv4. A link-local one is of no use without its interface.
+///
+/// # Errors
+/// When the kernel does not say.
+pub(crate) fn default_gateway() -> Result<Option<IpAddr>> {
+    let mut netlink = Netlink::open()?;
+    let mut gateways = Vec::new();
+    for family in [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()] {
+        if let Some(link) = route::default_link(&mut netlink, family)? {
+            gateways.extend(route::gateways(&mut netlink, family, link)?);
+        }
+    }
+    let is_link_local = |ip: &IpAddr| matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
+    Ok(gateways.into_iter().find(|ip| !is_link_local(ip)))
 }
 
 pub(crate) const AGENT: Agent = Agent {

@@ -210,7 +210,7 @@ fn is_fencing_stopped(context: &ClusterContext) -> bool {
         return false;
     }
     let mut devices = context.configuration.resources();
-    devices.retain(|resource| resource.agent.starts_with("stonith:"));
+    devices.retain(|resource| resource.is_fence_device());
     !devices.is_empty() && devices.iter().all(|device| has_target_role(device, &["stopped"]))
 }
 

@@ -1,5 +1,6 @@
 //! Remembers which fencing devices have worked. Pacemaker forgets its fencing history when all nodes are down.
 
+use crate::cluster::fencing::connectivity_check;
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::sys::deadline::Deadline;
@@ -21,7 +22,11 @@ pub(crate) fn devices(context: &ClusterContext, node: &str, deadline: Deadline) 
     // One device per line, and a line that counts them.
     let lines = text.lines().map(|line| line.trim_start_matches([' ', '*']).trim_end());
     let names = lines.filter(|line| !line.is_empty() && !line.contains(' '));
-    Ok(names.map(str::to_owned).collect())
+    let check = connectivity_check(&context.configuration).map(|(id, _)| id);
+    Ok(names
+        .filter(|name| Some(*name) != check.as_deref())
+        .map(str::to_owned)
+        .collect())
 }
 
 /// Records in the CIB that these devices have fenced a node. Does nothing without quorum.

@@ -27,7 +27,7 @@ use super::task::Task;
 use crate::alerts::config::AlertConfig;
 use crate::cluster::corosync;
 use crate::context::{ClusterContext, PATIENT};
-use crate::error::{Error, Result};
+use crate::error::{During, Error, Result};
 use crate::health::problems::Problem;
 use crate::health::{self, Health, summary};
 use crate::mysql::admin::provision::AdminLogin;
@@ -119,6 +119,11 @@ fn build(
     if !problems.is_empty() {
         return Ok(refuse(&problems));
     }
+    let reachable = |ip| {
+        let mut nodes = session.nodes.iter();
+        nodes.try_for_each(|node| session::query(node, &Task::CheckConnectivity(ip)))
+    };
+    spec.connectivity = spec.connectivity.resolve(reachable).during("--connectivity-check")?;
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();
     let in_use = addresses_in_use(&spec);
     loop {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::configuration::Resource;
 use crate::cluster::crm::{Pairs, pairs};
 use crate::error::{During, Error, Result};
 use crate::platform::install::RUNNING;
@@ -53,14 +54,26 @@ impl FenceDevice {
             }
             options.push((name.to_owned(), value.to_owned()));
         }
-        if !options
-            .iter()
-            .any(|(name, _)| name == HOST_CHECK || HOST_LISTS.contains(&name.as_str()))
-        {
+        let agent = agent.to_owned();
+        let device = FenceDevice { agent, options };
+        if !device.names_nodes() {
             return invalid("it does not say which nodes it fences. Add pcmk_host_list=NODE");
         }
-        let agent = agent.to_owned();
-        Ok(FenceDevice { agent, options })
+        Ok(device)
+    }
+
+    /// A device that is in the CIB. Its agent includes the class.
+    pub(crate) fn of(resource: &Resource) -> FenceDevice {
+        FenceDevice {
+            agent: resource.agent.clone(),
+            options: resource.parameters.clone().into_iter().collect(),
+        }
+    }
+
+    /// Whether its options say which nodes it fences.
+    pub(crate) fn names_nodes(&self) -> bool {
+        let mut names = self.options.iter().map(|(name, _)| name.as_str());
+        names.any(|name| name == HOST_CHECK || HOST_LISTS.contains(&name))
     }
 
     /// The device that waits for an administrator to confirm that a node is off.

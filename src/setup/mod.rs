@@ -6,6 +6,7 @@
 mod apply;
 mod build;
 mod cloud;
+mod connectivity;
 mod distribute;
 mod facts;
 mod fence;

@@ -8,6 +8,7 @@ use ipnet::IpNet;
 
 use super::cloud::options::CloudOptions;
 use super::cloud::spec::CloudSpec;
+use super::connectivity::Connectivity;
 use super::facts::node::corosync_conf;
 use super::fence::{self, FenceDevice};
 use super::monitoring::{self, MonitoringOptions};
@@ -54,6 +55,9 @@ pub(crate) struct SetupOptions {
     /// Use no fence device: after a node is lost, failover waits for `baton confirm-off`
     #[arg(long, conflicts_with_all = ["fence", "fence_file"])]
     pub(super) without_fencing: bool,
+    /// With two nodes: a host that answers ping, so that a node which has lost its network loses the fencing race. Default: the gateway; a running cluster keeps its setting
+    #[arg(long, value_name = "IP|gateway|off", conflicts_with_all = ["adopt", "witness", "sbd", "without_fencing"])]
+    connectivity_check: Option<Connectivity>,
     /// An address or network that may connect to the database, or "all"; repeatable. Default: whoever can connect today; with --provider, only from private networks
     #[arg(long, value_name = "IP[/PREFIX]")]
     client: Vec<String>,
@@ -171,7 +175,30 @@ impl SetupOptions {
             spec.sbd = Sbd::Enable;
         }
         spec.cloud = self.cloud.spec(&spec, cluster, !self.without_fencing)?;
+        spec.connectivity = self.connectivity(&spec, cluster)?;
         Ok(spec)
+    }
+
+    fn connectivity(&self, spec: &ClusterSpec, cluster: Option<&ClusterContext>) -> Result<Connectivity> {
+        let resources = cluster.map_or_else(Vec::new, |context| context.configuration.resources());
+        let is_manual = resources.iter().any(|it| FenceDevice::of(it).is_manual());
+        let is_new = matches!(spec.mode, Mode::Create) || is_manual && spec.fences_automatically();
+        // An isolated node cannot reach a cloud's API either.
+        let has_default = is_new && spec.cloud.fencing.is_none();
+        match (&self.connectivity_check, spec.nodes.len()) {
+            (Some(Connectivity::Address(ip)), _) if spec.vips.ips().contains(ip) => Err(Error::parameter(
+                "--connectivity-check",
+                &ip.to_string(),
+                "a host outside the cluster, not a virtual IP",
+            )),
+            (Some(given), 2) => Ok(given.clone()),
+            (Some(_), _) => Err(Error::State(
+                "--connectivity-check is for two nodes: with more, a node that loses its network has no quorum"
+                    .to_owned(),
+            )),
+            (None, 2) if has_default => Ok(Connectivity::Automatic),
+            (None, _) => Ok(Connectivity::Unchanged),
+        }
     }
 
     fn adoption(
@@ -279,6 +306,7 @@ impl CommonOptions {
             clients: Vec::new(),
             devices,
             sbd: Sbd::Off,
+            connectivity: Connectivity::Unchanged,
             discard_old: self.discard_old,
             monitoring: Monitoring::default(),
         })

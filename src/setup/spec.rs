@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 
 use super::cloud::spec::CloudSpec;
+use super::connectivity::Connectivity;
 use super::fence::FenceDevice;
 use super::timing::Timing;
 use super::vips::Vips;
@@ -118,6 +119,7 @@ pub(crate) struct ClusterSpec {
     /// The fence devices to add.
     pub(crate) devices: Vec<FenceDevice>,
     pub(crate) sbd: Sbd,
+    pub(crate) connectivity: Connectivity,
     /// Fencing has been decided before this command.
     pub(crate) has_fencing: bool,
     /// Nodes that get a copy delete their current data instead of keeping it.
@@ -140,6 +142,11 @@ impl ClusterSpec {
 
     pub(crate) fn uses_sbd(&self) -> bool {
         self.sbd != Sbd::Off
+    }
+
+    /// Whether two nodes may try to power each other off.
+    pub(crate) fn has_fencing_race(&self) -> bool {
+        self.nodes.len() == 2 && !self.devices.iter().any(FenceDevice::is_manual)
     }
 
     /// Whether this command provides a way to fence a node without an administrator.

@@ -10,6 +10,7 @@ use nix::sys::signal::SigSet;
 use serde::{Deserialize, Serialize};
 
 use super::apply::journal;
+use super::connectivity;
 use super::facts::node::{self, Query};
 use super::facts::ports::PortProbe;
 use super::facts::server_files;
@@ -47,6 +48,7 @@ pub(super) enum Task {
     ProbePorts(PortProbe),
     /// Asks a fence device for the status of this node.
     CheckFence(FenceDevice, String),
+    CheckConnectivity(IpAddr),
     MachineId(Account),
     /// Whether this node could fence the machines with these IDs.
     CheckCloudFencing(Account, Vec<String>),
@@ -87,6 +89,7 @@ fn run(task: Task) -> Result<String> {
         Task::ProbePorts(probe) => answer(Ok(probe.run())),
         Task::Room(datadir) => answer(Ok(provision::room(&datadir))),
         Task::CheckFence(device, node) => answer(device.check_status(&node)),
+        Task::CheckConnectivity(ip) => answer(connectivity::check(ip)),
         Task::MachineId(account) => answer(account.own_id(cloud_limit())),
         Task::CheckCloudFencing(account, ids) => {
             answer(ids.iter().try_for_each(|id| account.check_fencing(id, cloud_limit())))

@@ -30,8 +30,6 @@ pub(crate) struct Timeouts {
 /// Commits of a new cluster wait for a replica until two monitors in a row have seen no acknowledgement.
 pub(crate) const EARLY_FALLBACK: (&str, &str) = ("alone_after", "1s");
 
-pub(crate) const FENCING_DELAY: &str = "priority-fencing-delay";
-
 impl Timing {
     pub(crate) const fn timeouts(self) -> Timeouts {
         match self {

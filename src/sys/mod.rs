@@ -12,6 +12,7 @@ pub(crate) mod meeting;
 pub(crate) mod netlink;
 pub(crate) mod parallel;
 pub(crate) mod passwd;
+pub(crate) mod ping;
 pub(crate) mod process;
 pub(crate) mod random;
 pub(crate) mod resolve;

@@ -13,6 +13,7 @@ mod aws;
 mod board;
 mod cloud;
 mod comparison;
+mod connectivity;
 mod emulator;
 mod harness;
 mod ipmi;

@@ -28,17 +28,18 @@ fn semi_sync_stays_on_while_another_replica_acknowledges(lab: &Lab) {
     assert_eq!(listed(lab), of(&["n2"], 1));
 }
 
-/// The CIB still shows quorum, and another node has the new epoch.
+/// The CIB still shows quorum, and another node has the epoch.
 fn a_minority_does_not_fall_back(lab: &Lab) {
     let no_quorum = lab.log(N1).with_file_name("cluster/no-quorum");
     write(&no_quorum, "", 0o644);
     lab.server(N2).freeze();
     let commit = lab.begin_write(N1, 200);
-    eventually("an epoch without semi-sync", SOON, || {
+    eventually("an attempt to fall back", SOON, || {
         lab.monitor(N1);
-        (listed(lab) == of(&["n2"], 0)).then_some(())
+        let log = std::fs::read_to_string(lab.log(N1)).unwrap();
+        log.contains("commits keep waiting").then_some(())
     });
-    lab.monitor(N1);
+    assert_eq!(listed(lab), of(&["n2"], 1));
     assert!(lab.server(N1).semi_sync_enabled() && !commit.is_finished());
     lab.server(N2).signal(Signal::SIGCONT);
     commit.join().unwrap().unwrap();

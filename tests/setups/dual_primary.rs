@@ -91,7 +91,8 @@ fn pair(flavour: Flavour, vip: &str) -> (Nodes, Clients) {
     }
     let setup = nodes.setup(2).replace("--address $VIP/24", vip);
     let told = nodes.run_on_n1(&format!(
-        "{setup} --dual-primary --client $NET.1 --serve=node --alert-program /root/alert --alert-delay 1s"
+        "{setup} --dual-primary --client $NET.1 --connectivity-check $NET.1 \
+         --serve=node --alert-program /root/alert --alert-delay 1s"
     ));
     assert!(told.contains("n1 and n2 are both writable"), "{told}");
     let writers = Clients::start(&nodes);
@@ -156,7 +157,7 @@ fn go_through_faults(nodes: &Nodes, writers: &Clients) {
     conflicts::resolve_in_favour_of_n2(nodes);
     await_pair(nodes, writers);
     partition(nodes, writers);
-    power_cut_and_stale_boot(nodes, writers);
+    isolation_and_stale_boot(nodes, writers);
     stop_and_compare(nodes, writers);
 }
 
@@ -180,9 +181,10 @@ fn partition(nodes: &Nodes, writers: &Clients) {
     await_pair(nodes, writers);
 }
 
-/// n1 loses power, and n2 continues. Then n2 loses power too, and n1 boots first.
-fn power_cut_and_stale_boot(nodes: &Nodes, writers: &Clients) {
-    nodes.lab(&["poweroff", "n1"]);
+/// n1, which has the virtual IP, loses its network: n2 powers it off and continues. Then n2 loses power, and n1 boots first.
+fn isolation_and_stale_boot(nodes: &Nodes, writers: &Clients) {
+    assert_eq!(client::host_name(&Endpoint::at(&nodes.lab.vip())), "n1");
+    nodes.lab(&["cut", "n1"]);
     await_status(nodes, "n2", "Only n2 is writable. n2 serves");
     writers.await_commits("n2");
     await_writes_at(&nodes.server("n2"), &writers.committed());

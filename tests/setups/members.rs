@@ -78,6 +78,17 @@ fn check_failed_addition(nodes: &Nodes, add: &str) {
         .expect(0);
 }
 
+/// The node and the device of each level.
+fn fencing_levels(nodes: &Nodes) -> String {
+    let xml = nodes.run_on_n1("cibadmin --query --scope configuration");
+    let cib = roxmltree::Document::parse(&xml).unwrap();
+    let levels = cib
+        .descendants()
+        .filter(|element| element.has_tag_name("fencing-level"));
+    let values = levels.flat_map(|level| ["target", "devices"].map(|name| level.attribute(name).unwrap()));
+    Vec::from_iter(values).join(" ")
+}
+
 /// The names stay, the numbers too, and the database goes on all the time.
 #[test]
 #[ignore = "release check"]
@@ -90,7 +101,13 @@ fn a_server_is_added_and_another_one_leaves() {
             "mkdir -p /etc/corosync; head -c 256 /dev/urandom | tee /tmp/key >/etc/corosync/authkey",
         )
         .expect(0);
-    nodes.run_on_n1(&nodes.setup(2));
+    let refusal = nodes.run_on_n1(&format!("! {} --connectivity-check $NET.12", nodes.setup(2)));
+    assert!(words(&refusal).contains("is this node's own address"), "{refusal}");
+    nodes.run_on_n1(&format!("{} --connectivity-check $NET.1", nodes.setup(2)));
+    assert_eq!(
+        fencing_levels(&nodes),
+        "n1 connectivity-check n1 fence n2 connectivity-check n2 fence"
+    );
     nodes.wait_for_writes();
     let began = Instant::now();
     let own = "/etc/mysql/mariadb.conf.d/zz-baton.cnf";
@@ -108,6 +125,10 @@ fn a_server_is_added_and_another_one_leaves() {
     assert!(votes.contains(" 2\n") && votes.contains("2Node"), "{votes}");
     check_failed_addition(&nodes, &add);
     nodes.run_on_n1(&add);
+    assert_eq!(fencing_levels(&nodes), "");
+    nodes
+        .sh("n1", "crm_resource --resource connectivity-check --query-xml")
+        .expect(105);
     nodes.run_on_n1("ssh n3 cat /etc/corosync/authkey | cmp /tmp/key");
     nodes.sh("n1", "nft list table inet baton | grep $NET.12").expect(0);
     nodes.sh("n1", &format!("grep '# mine' {own}")).expect(0);

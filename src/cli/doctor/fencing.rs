@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Seen;
+use super::fencing_levels;
 use super::finding::Finding;
 use crate::cluster::configuration::Resource;
+use crate::cluster::fencing::connectivity_check;
 use crate::cluster::xml::Element;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
@@ -104,7 +106,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         return Vec::new();
     }
     let mut resources = context.configuration.resources();
-    resources.retain(|resource| resource.agent.starts_with("stonith:"));
+    resources.retain(Resource::is_fence_device);
     let is_person = |resource: &Resource| resource.parameters.get("backend").is_some_and(|name| name == "manual");
     let people = resources.iter().any(is_person);
     let devices: Vec<String> = resources.into_iter().map(|resource| resource.id).collect();
@@ -113,17 +115,22 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
                     node. See /usr/share/doc/baton/crm-examples for an example of each device type";
         return vec![Finding::critical(text)];
     }
-    let stopped = devices.iter().filter_map(|device| stopped(context, device));
+    // Pacemaker skips the priority delay together with a first level that is stopped.
+    let check = connectivity_check(&context.configuration).map(|(id, _)| id);
+    let stopped = devices
+        .iter()
+        .chain(&check)
+        .filter_map(|device| stopped(context, device));
     let known = seen.fencing.iter().flat_map(|fencing| {
-        let nodes = fencing
-            .devices
-            .iter()
-            .filter_map(|(node, able)| target(fencing, node, able));
+        let nodes = fencing.devices.iter().filter_map(|(node, able)| {
+            fencing_levels::unusable(&context.configuration, node, able).or_else(|| target(fencing, node, able))
+        });
         let unproven = devices.iter().filter_map(|device| unproven(context, fencing, device));
         // A person is no device that could be tried.
         nodes.chain(unproven.filter(move |_| !people))
     });
-    stopped.chain(known).collect()
+    let unused = fencing_levels::unused_check(&context.configuration);
+    stopped.chain(unused).chain(known).collect()
 }
 
 fn stopped(context: &ClusterContext, device: &str) -> Option<Finding> {

@@ -5,6 +5,7 @@ mod certificates;
 mod cloud;
 mod events;
 mod fencing;
+mod fencing_levels;
 mod finding;
 mod host;
 mod quorum;
@@ -102,6 +103,7 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
     findings.extend(
         cloud::check(context)
             .into_iter()
+            .chain(fencing_levels::silent_reference(&context.configuration))
             .map(|finding| finding.on(&context.own_name)),
     );
     let mut unseen = Vec::new();

@@ -19,6 +19,7 @@ macro_rules! backends {
 
 backends! {
     cloud
+    connectivity
     docker
     ipmi
     libvirt

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::pacemaker;
+use crate::cluster::fencing::FENCING_DELAY;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
@@ -10,7 +11,7 @@ use crate::operations::{fence_test, standby, switchover};
 use crate::output;
 use crate::remote::join;
 use crate::setup::plan::step::Drill;
-use crate::setup::timing::{self, FENCING_DELAY, Timing};
+use crate::setup::timing::{self, Timing};
 use crate::sys::deadline::Deadline;
 use crate::sys::signals::SignalGuard;
 

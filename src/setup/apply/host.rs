@@ -7,7 +7,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::files as written;
-use super::{first_election, pacemaker};
+use super::{fencing_levels, first_election, pacemaker};
 use crate::alerts::store::ledger_file;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
@@ -86,6 +86,8 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::DeleteNode(node) => pacemaker::delete_node(node),
         Change::DeleteNodeResources(node) => pacemaker::delete_node_resources(node),
         Change::RemoveManualFencing => pacemaker::remove_manual_fencing(),
+        Change::RemoveConnectivityCheck => fencing_levels::remove_connectivity_check(),
+        Change::UpdateFencingLevels => fencing_levels::update(),
         Change::EnableReaderAttribute => readers::recheck(resource),
         Change::AwaitVips => pacemaker::await_vips(),
         Change::StartDatabase { configuration, .. } | Change::ReplaceClone(_, configuration) => {

@@ -2,6 +2,7 @@
 
 mod drill;
 pub(super) mod executor;
+mod fencing_levels;
 mod files;
 mod first_election;
 mod host;

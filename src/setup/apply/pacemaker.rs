@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::cluster::Tools;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::{self, Object};
+use crate::cluster::fencing::FENCING_DELAY;
 use crate::cluster::status::Status;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
@@ -18,7 +19,7 @@ use crate::ocf::env::Env;
 use crate::setup::fence::FenceDevice;
 use crate::setup::plan::change::ADOPTED_RESOURCE;
 use crate::setup::spec::ban_id;
-use crate::setup::timing::{FENCING_DELAY, Timing};
+use crate::setup::timing::Timing;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{files, process};
@@ -278,18 +279,19 @@ pub(super) fn remove_manual_fencing() -> Result<()> {
 
 fn delete_fence_devices(matches: impl Fn(&FenceDevice) -> bool) -> Result<()> {
     let mut ids = fence_devices(matches)?.into_iter();
-    ids.try_for_each(|id| delete(&format!("/cib/configuration//*[@id='{id}' or @rsc='{id}']")))
+    ids.try_for_each(|id| delete_resource(&id))
+}
+
+/// Deletes a resource with its constraints.
+pub(super) fn delete_resource(id: &str) -> Result<()> {
+    delete(&format!("/cib/configuration//*[@id='{id}' or @rsc='{id}']"))
 }
 
 fn fence_devices(matches: impl Fn(&FenceDevice) -> bool) -> Result<Vec<String>> {
     let mut ids = Vec::new();
-    for Resource {
-        id, agent, parameters, ..
-    } in Configuration::ask(&tools())?.resources()
-    {
-        let options = parameters.into_iter().collect();
-        if agent.starts_with("stonith:") && matches(&FenceDevice { agent, options }) {
-            ids.push(id);
+    for resource in Configuration::ask(&tools())?.resources() {
+        if resource.is_fence_device() && matches(&FenceDevice::of(&resource)) {
+            ids.push(resource.id);
         }
     }
     Ok(ids)

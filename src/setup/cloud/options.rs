@@ -64,11 +64,8 @@ impl Current {
             ..Current::default()
         };
         for resource in context.configuration.resources() {
-            let device = FenceDevice {
-                agent: resource.agent.clone(),
-                options: resource.parameters.clone().into_iter().collect(),
-            };
-            if !resource.agent.starts_with("stonith:") || device.is_manual() {
+            let device = FenceDevice::of(&resource);
+            if !resource.is_fence_device() || device.is_manual() {
                 continue;
             }
             let is_from_setup = match (backend(&resource), resource.parameters.get("token_file")) {

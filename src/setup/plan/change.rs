@@ -95,6 +95,9 @@ pub(crate) enum Change {
     DeleteNodeResources(String),
     DeleteNode(String),
     RemoveManualFencing,
+    RemoveConnectivityCheck,
+    /// Writes the levels for the nodes and devices in the CIB, and deletes a connectivity check that has become useless.
+    UpdateFencingLevels,
     /// Makes this node's agent notice a new location rule at its next monitor, instead of within a minute.
     EnableReaderAttribute,
     /// Waits until each virtual IP is on the node where it belongs.
@@ -216,6 +219,10 @@ impl Change {
             Change::Standby(node) | Change::StopDatabase(node) => standby(node, "--update on"),
             Change::Resize(_) => "# Adjust clone-max and priority-fencing-delay to the number of nodes.".to_owned(),
             Change::RemoveManualFencing => "# Delete the fence device with backend=manual, if there is one.".to_owned(),
+            Change::RemoveConnectivityCheck => "# Delete the connectivity check, if there is one.".to_owned(),
+            Change::UpdateFencingLevels => {
+                "# Write fencing levels: the connectivity check, then each device.".to_owned()
+            }
             Change::EnableReaderAttribute => "# Make the agent set the reader attribute now.".to_owned(),
             Change::AwaitVips => "# Wait until the virtual IPs are running.".to_owned(),
             Change::SaveClone(id) => format!("cibadmin --query --xpath \"//*[@id='{id}']\" >{ADOPTED_RESOURCE}"),

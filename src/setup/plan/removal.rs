@@ -147,6 +147,7 @@ impl Removal<'_> {
             Change::DeleteNode(node.to_owned()),
             Change::DeleteNodeResources(node.to_owned()),
             Change::Resize(remaining),
+            Change::UpdateFencingLevels,
         ];
         steps.push(Step::on(
             format!("Remove {node} from the CIB"),

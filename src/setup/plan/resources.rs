@@ -1,5 +1,7 @@
 //! The Pacemaker configuration that setup creates. A test keeps its fast profile equal to `crm-examples/`, whose comments give the reasons.
 
+use std::net::IpAddr;
+
 use ipnet::IpNet;
 
 use super::dual_primary;
@@ -7,14 +9,16 @@ use super::layout::Layout;
 use super::settings::Tls;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::{Object, Operation, Pairs, pairs};
+use crate::cluster::fencing::{CONNECTIVITY_BACKEND, FENCING_DELAY};
 use crate::cluster::readers;
 use crate::mysql::admin::provision::{OwnCertificate, Parameters};
 use crate::mysql::score;
+use crate::setup::connectivity::Connectivity;
 use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
 };
-use crate::setup::timing::{EARLY_FALLBACK, FENCING_DELAY, Timing};
+use crate::setup::timing::{EARLY_FALLBACK, Timing};
 use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE, Vips};
 
 impl Layout<'_> {
@@ -80,6 +84,11 @@ impl Layout<'_> {
             _ => "fence".to_owned(),
         };
         let mut objects = fence_devices(&spec.devices, &shared_id);
+        if let Connectivity::Address(ip) = spec.connectivity
+            && spec.has_fencing_race()
+        {
+            objects.push(connectivity_check(ip));
+        }
         if spec.mode.is_adoption() && !spec.devices.is_empty() {
             objects.push(Object::Properties(pairs(&[("stonith-enabled", "true")])));
         }
@@ -250,6 +259,26 @@ pub(crate) fn ban(node: &str) -> Object {
         id: ban_id(node),
         resource: default_resource().top,
         node: node.to_owned(),
+    }
+}
+
+/// It fails on purpose, so Pacemaker must not retry it, nor cut its wait short.
+fn connectivity_check(ip: IpAddr) -> Object {
+    Object::Primitive {
+        id: "connectivity-check".to_owned(),
+        agent: "stonith:fence_baton".to_owned(),
+        params: pairs(&[
+            ("backend", CONNECTIVITY_BACKEND),
+            ("ip", &ip.to_string()),
+            ("pcmk_host_check", "status"),
+            ("pcmk_status_retries", "1"),
+            ("pcmk_reboot_retries", "1"),
+            ("pcmk_off_retries", "1"),
+            ("pcmk_reboot_timeout", "600s"),
+            ("pcmk_off_timeout", "600s"),
+        ]),
+        meta: Vec::new(),
+        operations: vec![operation("monitor", 60, 20, &[])],
     }
 }
 

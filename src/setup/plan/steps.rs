@@ -11,6 +11,7 @@ use super::step::{Action, Phase, Plan, Step};
 use crate::cluster::corosync::{self, Member};
 use crate::platform::systemd::{self, Verb, placeholder};
 use crate::platform::{firewall, packages, sbd};
+use crate::setup::connectivity::Connectivity;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::Mode;
 
@@ -201,6 +202,12 @@ impl Layout<'_> {
         if spec.fences_automatically() && matches!(spec.mode, Mode::Reconfigure { .. } | Mode::FinishAdoption { .. }) {
             changes.push(Change::RemoveManualFencing);
         }
+        if spec.connectivity == Connectivity::Off {
+            changes.push(Change::RemoveConnectivityCheck);
+        }
+        if !spec.mode.is_adoption() {
+            changes.push(Change::UpdateFencingLevels);
+        }
         steps.push(Step::on(
             "Update the Pacemaker configuration",
             Phase::Completion,
@@ -307,6 +314,9 @@ impl Layout<'_> {
                 let places = node.static_vip.iter();
                 let mut changes =
                     Vec::from_iter(places.map(|(vip, place, _)| Change::RemoveStaticVip(*vip, place.path.clone())));
+                if node.node == *from && matches!(spec.mode, Mode::Create) {
+                    changes.push(Change::UpdateFencingLevels);
+                }
                 if node.node == *from && !self.recipients.is_empty() {
                     changes.push(Change::CreateAccounts);
                 }

@@ -12,6 +12,7 @@ use crate::platform::firewall::{self, Clients};
 use crate::platform::network_config::Place;
 use crate::platform::packages::Packages;
 use crate::platform::sbd::Watchdog;
+use crate::setup::connectivity::Connectivity;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ClusterSpec, Mode, Sbd};
 use crate::setup::timing::Timing;
@@ -43,6 +44,7 @@ pub(super) fn spec(count: u8) -> ClusterSpec {
         clients: Vec::new(),
         devices: Vec::new(),
         sbd: Sbd::Off,
+        connectivity: Connectivity::Unchanged,
         has_fencing: false,
         discard_old: false,
         monitoring: Default::default(),

@@ -9,7 +9,7 @@ use super::{access, cloud, source};
 use crate::mysql::admin::provision::{OwnCertificate, ServerSettings};
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::{ACCOUNT_SCRIPT, Mode};
+use crate::setup::spec::{ACCOUNT_SCRIPT, ClusterSpec, Mode};
 use crate::setup::vips::Vip;
 
 pub(crate) const WITHOUT_FENCING: &str = "Without a fence device, a server crash and a switchover are handled automatically. If a \
@@ -56,6 +56,8 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
             "Without --fence, an existing fence device must cover {node}. `baton doctor` checks that."
         ));
     }
+    lines.extend(single_fence_device(spec));
+    lines.extend(spec.connectivity.describe().filter(|_| spec.has_fencing_race()));
     let has_package = layout.nodes.iter().any(|node| node.packages.has("baton"));
     for NodeFacts {
         node,
@@ -84,6 +86,17 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         }
     }
     lines
+}
+
+/// A cloud's API does not fail together with a machine.
+fn single_fence_device(spec: &ClusterSpec) -> Option<String> {
+    let has_one = |node: &String| spec.devices.iter().filter(|device| device.fences(node)).count() == 1;
+    let is_own_hardware = spec.fences_automatically() && !spec.uses_sbd() && spec.cloud.fencing.is_none();
+    (matches!(spec.mode, Mode::Create) && is_own_hardware && spec.nodes.iter().any(has_one)).then(|| {
+        "If a node's only fence device fails with it, as a BMC does in a power cut, the failover waits for `baton \
+         confirm-off`. A second device, such as a PDU, is used as a fallback: see docs/fencing.md."
+            .to_owned()
+    })
 }
 
 fn new_vip(name: &str, vip: &Vip, placement: &str) -> Option<String> {

@@ -20,6 +20,7 @@ mod errant;
 mod fencing;
 mod hooks;
 mod interrupted;
+mod isolation;
 mod load;
 mod operated;
 mod outage;
@@ -115,6 +116,7 @@ const TOPICS: &[&[Scenario]] = &[
     fencing::SCENARIOS,
     addresses::SCENARIOS,
     pair::SCENARIOS,
+    isolation::SCENARIOS,
     voter::SCENARIOS,
     upgrade::SCENARIOS,
     upgrade::WITH_OLD_BUILD,

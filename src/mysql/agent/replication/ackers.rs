@@ -140,6 +140,8 @@ fn step(
     }
     match list_step(&situation) {
         ListStep::Nothing => return Ok(false),
+        // A fallback that cannot take effect must not reach the CIB: after a partition, it would block a successor.
+        ListStep::Write { required: 0, .. } if findings.stalled && !is_confirmed(resource, own)? => return Ok(false),
         ListStep::Write { ackers, required } => {
             let unacknowledged = server.semi_sync.unacknowledged;
             let epoch = Epoch {
@@ -154,8 +156,7 @@ fn step(
         }
         ListStep::WaitFor(fewer) if fewer < server.semi_sync.waits_for() => {
             // The other side of a broken link may have quorum too, and must not decide by the old list.
-            if !resource.cluster.is_replicated(own)? {
-                log::warning("commits keep waiting: no other node has the new list of semi-sync replicas yet");
+            if !is_confirmed(resource, own)? {
                 return Ok(false);
             }
             wait_for(database.as_mut(), fewer)?;
@@ -164,6 +165,14 @@ fn step(
         ListStep::WaitFor(more) => wait_for(database.as_mut(), more)?,
     }
     Ok(true)
+}
+
+fn is_confirmed(resource: &Resource<'_>, own: &Epoch) -> Result<bool> {
+    let is_replicated = resource.cluster.is_replicated(own)?;
+    if !is_replicated {
+        log::warning("commits keep waiting: no other node with quorum confirms the list of semi-sync replicas");
+    }
+    Ok(is_replicated)
 }
 
 fn wait_for(database: &mut dyn Database, acknowledgements: usize) -> Result<()> {

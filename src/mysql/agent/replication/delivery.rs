@@ -11,6 +11,9 @@ use crate::ocf::log;
 /// How long a replica may take to answer.
 pub(super) const ASK: Duration = Duration::from_secs(1);
 
+/// Longer, because semi-sync stays off for a replica that is too slow.
+const ASK_READY: Duration = Duration::from_secs(3);
+
 /// Whether a replica has received a position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Delivery {
@@ -22,22 +25,25 @@ enum Delivery {
     Unknown,
 }
 
-/// How many listed replicas are in one of these states.
-fn count(resource: &Resource<'_>, epoch: &Epoch, position: &Position, states: &[Delivery]) -> usize {
-    let delivery = |replica: &String| match resource.cluster.ask(replica, ASK) {
+fn deliveries(resource: &Resource<'_>, epoch: &Epoch, position: &Position, limit: Duration) -> Vec<Delivery> {
+    let delivery = |replica: &String| match resource.cluster.ask(replica, limit) {
         Ok(theirs) if theirs.gtids.has_received(position) => Delivery::Received,
         Ok(_) => Delivery::Behind,
         Err(error) if matches!(error.cause(), Error::Silent { .. } | Error::Connection { .. }) => Delivery::Unreachable,
         Err(_) => Delivery::Unknown,
     };
-    let found = epoch.ackers.keys().map(delivery);
-    found.filter(|state| states.contains(state)).count()
+    epoch.ackers.keys().map(delivery).collect()
+}
+
+fn count(found: &[Delivery], wanted: Delivery) -> usize {
+    found.iter().filter(|state| **state == wanted).count()
 }
 
 /// How many replicas would keep a commit waiting. The server's own count does not show that: it includes a dead connection
 /// for up to a quarter of an hour.
 pub(super) fn not_ready(resource: &Resource<'_>, epoch: &Epoch, position: &Position) -> usize {
-    count(resource, epoch, position, &[Delivery::Behind, Delivery::Unreachable])
+    let found = deliveries(resource, epoch, position, ASK_READY);
+    count(&found, Delivery::Behind) + count(&found, Delivery::Unreachable)
 }
 
 /// Whether too few replicas have what this primary committed, for example because a replica outside the cluster acknowledges.
@@ -46,8 +52,9 @@ pub(super) fn is_undelivered(resource: &Resource<'_>, server: &Server, epoch: &E
     if server.semi_sync.waiting > 0 {
         return false;
     }
-    let behind = count(resource, epoch, &server.gtids.resume_position(), &[Delivery::Behind]);
-    behind + epoch.required > epoch.ackers.len() && resource.observe().is_ok_and(|later| later.semi_sync.waiting == 0)
+    let found = deliveries(resource, epoch, &server.gtids.resume_position(), ASK);
+    count(&found, Delivery::Behind) + epoch.required > epoch.ackers.len()
+        && resource.observe().is_ok_and(|later| later.semi_sync.waiting == 0)
 }
 
 /// Whether commits wait for acknowledgements that will not come: none has arrived for `alone_after`, or enough replicas have
@@ -75,7 +82,8 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
     if semi_sync.clients < waits {
         return Ok(false);
     }
-    let is_lost = count(resource, epoch, &server.binlog_position, &[Delivery::Received]) >= waits;
+    let found = deliveries(resource, epoch, &server.binlog_position, ASK);
+    let is_lost = count(&found, Delivery::Received) >= waits;
     if is_lost {
         log::warning(
             "commits are waiting for acknowledgements that were lost when a connection closed: releasing them",

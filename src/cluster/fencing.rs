@@ -1,0 +1,60 @@
+//! The fence devices and fencing levels in the CIB.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use super::configuration::{Configuration, Resource};
+use crate::ocf::params::parse_time;
+
+pub(crate) const FENCING_DELAY: &str = "priority-fencing-delay";
+/// The backend of `fence_baton` that only delays an isolated node.
+pub(crate) const CONNECTIVITY_BACKEND: &str = "connectivity";
+
+/// One attempt to fence a node. Pacemaker tries them by their index, until one succeeds.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Level {
+    pub(crate) id: String,
+    /// Empty if a pattern or an attribute selects the nodes.
+    pub(crate) target: String,
+    pub(crate) index: usize,
+    pub(crate) devices: Vec<String>,
+}
+
+impl Resource {
+    /// Whether it stands for a way to power a node off. An administrator counts, the connectivity check does not.
+    pub(crate) fn is_fence_device(&self) -> bool {
+        self.agent.starts_with("stonith:") && !self.is_connectivity_check()
+    }
+
+    fn is_connectivity_check(&self) -> bool {
+        let backend = self.parameters.get("backend");
+        self.agent == "stonith:fence_baton" && backend.is_some_and(|name| name == CONNECTIVITY_BACKEND)
+    }
+}
+
+/// The ID of the connectivity check, and the address that it pings.
+pub(crate) fn connectivity_check(cib: &Configuration) -> Option<(String, Option<IpAddr>)> {
+    let check = cib.resources().into_iter().find(Resource::is_connectivity_check)?;
+    let address = check.parameters.get("ip").and_then(|ip| ip.parse().ok());
+    Some((check.id, address))
+}
+
+pub(crate) fn priority_delay(cib: &Configuration) -> Option<Duration> {
+    parse_time(cib.option(FENCING_DELAY)?)
+}
+
+pub(crate) fn levels(cib: &Configuration) -> Vec<Level> {
+    let Some(topology) = cib.section("fencing-topology") else {
+        return Vec::new();
+    };
+    let mut levels = Vec::new();
+    for level in &topology.children {
+        levels.push(Level {
+            id: level.text("id").to_owned(),
+            target: level.text("target").to_owned(),
+            index: level.text("index").parse().unwrap_or_default(),
+            devices: level.text("devices").split(',').map(str::to_owned).collect(),
+        });
+    }
+    levels
+}
