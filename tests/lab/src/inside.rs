@@ -19,7 +19,7 @@ impl Inside {
         let wanted = wanted.map(|(name, value)| (OsString::from(name), OsString::from(value)));
         std::fs::read_dir("/proc").ok()?.flatten().find_map(|entry| {
             let command = std::fs::read_to_string(entry.path().join("comm")).ok()?;
-            let is_init = matches!(command.trim_end(), "systemd" | "tini");
+            let is_init = matches!(command.trim_end(), "systemd" | "tini") && is_first(&entry.path());
             let environment = is_init.then(|| read(&entry.path().join("environ")))??;
             let ours = wanted.iter().all(|variable| environment.contains(variable));
             ours.then(|| Inside {
@@ -28,6 +28,13 @@ impl Inside {
             })
         })
     }
+}
+
+/// For a moment, a child of systemd has its name and environment, and once process IDs have wrapped around, a lower ID.
+fn is_first(process: &Path) -> bool {
+    let status = std::fs::read_to_string(process.join("status")).unwrap_or_default();
+    let ids = status.lines().find_map(|line| line.strip_prefix("NSpid:"));
+    ids.and_then(|ids| ids.split_whitespace().last()) == Some("1")
 }
 
 fn read(environ: &Path) -> Option<Vec<(OsString, OsString)>> {
