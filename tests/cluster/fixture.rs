@@ -68,10 +68,7 @@ impl<'a> Fixture<'a> {
             setup += " --timing fast";
         }
         screen.step("running baton setup");
-        // Setup finds its connectivity check by the default route, which the lab's nodes otherwise lack.
-        lab.shell(Node::FIRST, "ip route add default via $NET.1")?;
         lab.shell(Node::FIRST, &setup)?;
-        lab.shell(Node::FIRST, "ip route delete default")?;
         sql::make_administrator(lab)?;
         Fixture::find(screen, lab)
     }

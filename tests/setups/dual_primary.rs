@@ -91,8 +91,7 @@ fn pair(flavour: Flavour, vip: &str) -> (Nodes, Clients) {
     }
     let setup = nodes.setup(2).replace("--address $VIP/24", vip);
     let told = nodes.run_on_n1(&format!(
-        "{setup} --dual-primary --client $NET.1 --connectivity-check $NET.1 \
-         --serve=node --alert-program /root/alert --alert-delay 1s"
+        "{setup} --dual-primary --client $NET.1 --serve=node --alert-program /root/alert --alert-delay 1s"
     ));
     assert!(told.contains("n1 and n2 are both writable"), "{told}");
     let writers = Clients::start(&nodes);

@@ -101,9 +101,9 @@ fn a_server_is_added_and_another_one_leaves() {
             "mkdir -p /etc/corosync; head -c 256 /dev/urandom | tee /tmp/key >/etc/corosync/authkey",
         )
         .expect(0);
-    let refusal = nodes.run_on_n1(&format!("! {} --connectivity-check $NET.12", nodes.setup(2)));
+    let refusal = nodes.run_on_n1(&format!("! {} --connectivity-check $NET.12 2>&1", nodes.setup(2)));
     assert!(words(&refusal).contains("is this node's own address"), "{refusal}");
-    nodes.run_on_n1(&format!("{} --connectivity-check $NET.1", nodes.setup(2)));
+    nodes.run_on_n1(&nodes.setup(2));
     assert_eq!(
         fencing_levels(&nodes),
         "n1 connectivity-check n1 fence n2 connectivity-check n2 fence"
