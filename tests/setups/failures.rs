@@ -173,15 +173,14 @@ fn the_primary_loses_its_power_at_each_step() {
         nodes.lab(&["poweroff", "n1"]);
         nodes.lab(&["poweron", "n1"]);
         eprintln!("off after: {words}, {condition}");
-        // If the cluster has the database, n2 fences n1. Until n1 has rejoined, either copy of the CIB may be out of date.
+        // If the cluster has the database, n2 fences n1, perhaps after it has rejoined. Until then, either copy of the CIB may be
+        // out of date. One command checks all of it, so that it is about one boot.
         nodes.until(
             "n1",
-            "! grep -q n2 /etc/corosync/corosync.conf || crm_mon --one-shot | grep 'with quorum'",
-        );
-        nodes.until(
-            "n1",
-            "{ ! cibadmin --query | grep db-clone || baton status | grep 'n1 is primary'; } &&
-            mariadb --execute 'SELECT @@read_only' | grep -xE '0|OFF'",
+            "if grep -q n2 /etc/corosync/corosync.conf; then
+                crm_mon --one-shot | grep 'with quorum' && cib=$(cibadmin --query) &&
+                    case $cib in *db-clone*) baton status | grep 'n1 is primary' ;; esac
+            fi && mariadb --execute 'SELECT @@read_only' | grep -xE '0|OFF'",
         );
         nodes.run_on_n1("mariadb --execute 'INSERT INTO log.boots VALUES ()'");
     }
