@@ -202,10 +202,7 @@ impl Change {
             Change::DropAdmin(_) => format!("# DROP USER {ADMIN_USER}@localhost"),
             Change::Tune => format!("# {}: parallel replication, unless you have set it", tuning::FILE),
             Change::AwaitData(_) => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
-            Change::ResetCluster => format!(
-                "# Unless it is a member already:\nsystemctl stop pacemaker.service corosync.service\n\
-                 mv {CIB_DIRECTORY} {CIB_DIRECTORY}-$(date +%s)"
-            ),
+            Change::ResetCluster => reset_commands(),
             Change::ShortenFirstElection => "# Set dc-deadtime=2s until the nodes are online.".to_owned(),
             Change::LeaveCluster => format!("systemctl disable --now {}", systemd::CLUSTER.join(" ")),
             Change::StageCorosyncConf(text) => with_input(&format!("cat >{}", corosync::FILE), text),
@@ -220,9 +217,7 @@ impl Change {
             Change::Resize(_) => "# Adjust clone-max and priority-fencing-delay to the number of nodes.".to_owned(),
             Change::RemoveManualFencing => "# Delete the fence device with backend=manual, if there is one.".to_owned(),
             Change::RemoveConnectivityCheck => "# Delete the connectivity check, if there is one.".to_owned(),
-            Change::UpdateFencingLevels => {
-                "# Write fencing levels: the connectivity check, then each device.".to_owned()
-            }
+            Change::UpdateFencingLevels => "# Write the fencing levels of each node.".to_owned(),
             Change::EnableReaderAttribute => "# Make the agent set the reader attribute now.".to_owned(),
             Change::AwaitVips => "# Wait until the virtual IPs are running.".to_owned(),
             Change::SaveClone(id) => format!("cibadmin --query --xpath \"//*[@id='{id}']\" >{ADOPTED_RESOURCE}"),
@@ -247,6 +242,13 @@ impl Change {
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
+}
+
+fn reset_commands() -> String {
+    format!(
+        "# Unless it is a member already:\nsystemctl stop pacemaker.service corosync.service\n\
+         mv {CIB_DIRECTORY} {CIB_DIRECTORY}-$(date +%s)"
+    )
 }
 
 fn write_command(file: &File) -> String {
