@@ -14,6 +14,9 @@ pub(super) const ASK: Duration = Duration::from_secs(1);
 /// Longer, because semi-sync stays off for a replica that is too slow.
 const ASK_READY: Duration = Duration::from_secs(3);
 
+/// Pacemaker's timers may fire this much early. Without it, an `alone_after` of one monitor interval would often take two.
+const TIMER_JITTER: Duration = Duration::from_millis(250);
+
 /// Whether a replica has received a position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Delivery {
@@ -72,7 +75,7 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
     if !is_waiting || lasts.is_zero() {
         return Ok(false);
     }
-    if lasts >= resource.config.policy.alone_after {
+    if lasts.saturating_add(TIMER_JITTER) >= resource.config.policy.alone_after {
         log::warning(&format!(
             "commits have had no semi-sync acknowledgement for {:.1} s",
             lasts.as_secs_f64()
