@@ -53,6 +53,8 @@ pub(super) fn remove_connectivity_check() -> Result<()> {
         return Ok(());
     };
     pacemaker::delete(&format!("//fencing-level[starts-with(@id, '{PREFIX}')]"))?;
+    // An empty section would keep crmsh from creating levels.
+    pacemaker::delete("//fencing-topology[not(*)]")?;
     pacemaker::delete_resource(&id)
 }
 
