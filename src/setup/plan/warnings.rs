@@ -58,6 +58,13 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
     }
     lines.extend(single_fence_device(spec));
     lines.extend(spec.connectivity.describe().filter(|_| spec.has_fencing_race()));
+    lines.extend(software_on_each_node(layout));
+    lines
+}
+
+/// What setup installs, upgrades or stops on each node.
+fn software_on_each_node(layout: &Layout<'_>) -> Vec<String> {
+    let mut lines = Vec::new();
     let has_package = layout.nodes.iter().any(|node| node.packages.has("baton"));
     for NodeFacts {
         node,
@@ -72,7 +79,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
                 "{node} gets a copy of this binary as {INSTALLED}, not the baton package."
             ));
         }
-        if spec.is_witness(node) {
+        if layout.spec.is_witness(node) {
             lines.push(format!("{node} is a witness: it votes, but runs no database."));
         } else if let Some([from, to]) = packages.upgrade() {
             lines.push(format!(
