@@ -171,10 +171,13 @@ fn functions_of_every_visibility_are_measured() {
 
 #[test]
 fn files_and_functions_are_short() {
+    let mut findings = Vec::new();
     for file in files().iter().filter(|file| file.is_rust()) {
         let lines: Vec<&str> = file.text.lines().collect();
-        assert!(lines.len() <= FILE_LINES, "{}: {} lines", file.path, lines.len());
-        holds(lines.iter().enumerate().filter_map(|(start, line)| {
+        if lines.len() > FILE_LINES {
+            findings.push(format!("{}: {} lines", file.path, lines.len()));
+        }
+        findings.extend(lines.iter().enumerate().filter_map(|(start, line)| {
             let code = line.trim_start();
             let indent = &line[..line.len() - code.len()];
             let length = lines[start..].iter().position(|end| *end == format!("{indent}}}"))? + 1;
@@ -182,6 +185,7 @@ fn files_and_functions_are_short() {
             long.then(|| format!("{}:{}: a function of {length} lines", file.path, start + 1))
         }));
     }
+    holds(findings.into_iter());
 }
 
 #[test]
