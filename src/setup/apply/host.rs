@@ -12,7 +12,7 @@ use crate::alerts::store::ledger_file;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
 use crate::floating_ip;
-use crate::mysql::admin::provision;
+use crate::mysql::admin::provision::{self, Parameters};
 use crate::mysql::admin::tuning::Tuning;
 use crate::mysql::dual_primary::record;
 use crate::operations::standby;
@@ -46,12 +46,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Sync => run(&Command::new("sync")),
         Change::RemoveStaticVip(vip, path) => interfaces::release(*vip, path),
         Change::AddVip(vip) => add_vip(*vip),
-        Change::ValidateOptions(parameters) => match provision::rejection(parameters)? {
-            Some(errors) => Err(Error::State(format!(
-                "the server would not start with this configuration: {errors}"
-            ))),
-            None => Ok(()),
-        },
+        Change::ValidateOptions(parameters) => validate_options(parameters),
         Change::ReloadCertificate(parameters) => provision::reload_certificate(parameters),
         Change::Tune => Tuning::look(resource, node)?.write(),
         Change::DeclareComplete(parameters) => record::declare_complete(&resource.id, parameters),
@@ -102,6 +97,15 @@ pub(super) fn apply(change: &Change) -> Result<()> {
 
 fn run(command: &Command) -> Result<()> {
     command.output(Deadline::after(COMMAND_LIMIT)).map(drop)
+}
+
+fn validate_options(parameters: &Parameters) -> Result<()> {
+    match provision::rejection(parameters)? {
+        Some(errors) => Err(Error::State(format!(
+            "the server would not start with this configuration: {errors}"
+        ))),
+        None => Ok(()),
+    }
 }
 
 fn add_vip(vip: IpNet) -> Result<()> {
