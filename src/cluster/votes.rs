@@ -7,7 +7,7 @@ use crate::error::{Error, Result};
 pub(crate) struct Votes {
     /// The number of this node.
     pub(crate) own_id: u32,
-    /// Whether this part may decide.
+    /// Whether this partition has quorum.
     pub(crate) quorate: bool,
     /// All votes of the cluster, whoever is here.
     pub(crate) expected: u32,

@@ -62,7 +62,7 @@ pub(crate) struct Situation<'a> {
     /// Nodes whose server Pacemaker is about to stop. They stay on the list, but no commit should depend on them.
     pub(crate) stopping: &'a BTreeSet<String>,
     pub(crate) semi_sync: &'a SemiSync,
-    /// How many ackers still fetch what they missed, or cannot be reached: a commit would wait for them.
+    /// How many semi-sync replicas are still catching up, or are unreachable: a commit would wait for them.
     pub(crate) not_ready: usize,
     /// Commits wait for an acknowledgement that will not come, or have waited for too long.
     pub(crate) stalled: bool,

@@ -139,7 +139,7 @@ impl ClusterState for Host<'_> {
         // A node that is neither online nor off may have quorum together with others.
         let all_off = others.is_empty() && running.active.iter().all(|node| node == self.own_name());
         // Quorum comes last: a write waits for a new membership, in which this node and its peer may be a minority.
-        Ok(all_off || others.into_iter().any(has) && cluster.has_quorum()?)
+        Ok(all_off || (others.into_iter().any(has) && cluster.has_quorum()?))
     }
 
     fn accepted_loss(&self) -> Result<Option<u64>> {

@@ -15,7 +15,7 @@ use crate::sys::process;
 const DIRECTORY: &str = "/var/lib/baton";
 /// So often a quarantined node looks for new data.
 const PERIOD: Duration = Duration::from_secs(60);
-/// The mark with the announced stops, and how long it counts. A stop ends replication as soon as it begins.
+/// The file that lists the announced stops, and how long it is valid. A stop ends replication as soon as it begins.
 const STOPS: &str = "stops";
 const STOPS_BEGIN: Duration = Duration::from_secs(10);
 

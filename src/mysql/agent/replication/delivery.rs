@@ -67,9 +67,10 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
     let waits = semi_sync.waits_for();
     let is_waiting = waits > 0 && semi_sync.waiting > 0;
     // Not the binary log's position, which moves whenever another client begins to wait.
-    let progress = match is_waiting {
-        true => semi_sync.acknowledged.to_string(),
-        false => String::new(),
+    let progress = if is_waiting {
+        semi_sync.acknowledged.to_string()
+    } else {
+        String::new()
     };
     let lasts = resource.store.unchanged_for("waiting", &progress)?;
     if !is_waiting || lasts.is_zero() {
