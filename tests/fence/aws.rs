@@ -2,14 +2,14 @@
 
 use support::cloud_api::ec2::{Ec2, key_file};
 
-use super::harness::{Ended, fence};
+use super::harness::{Ended, emulator_timeouts, fence, power_timeout};
 
 fn ask(ec2: &Ec2, action: &str, plug: &str, more: &str) -> Ended {
     let lines = format!(
-        "action={action}\nbackend=aws\nplug={plug}\napi_url=http://{}\nmetadata_url=http://{}\nlogin_timeout=20\npower_timeout=40\n\
-         {more}\n",
+        "action={action}\nbackend=aws\nplug={plug}\napi_url=http://{}\nmetadata_url=http://{}\n{}\n{more}\n",
         ec2.api(),
-        ec2.metadata("n1")
+        ec2.metadata("n1"),
+        emulator_timeouts()
     );
     let ended = fence(&[], &lines);
     ec2.assert_no_secret(&format!("{}{}", ended.stdout, ended.stderr));
@@ -89,7 +89,7 @@ fn only_a_verified_stop_is_off() {
     ec2.call("state n1 running");
 
     ec2.call("hang_in_stopping");
-    assert_fails(&ask(&ec2, "off", &other, "power_timeout=5"), "is off");
+    assert_fails(&ask(&ec2, "off", &other, &power_timeout(5)), "is off");
     assert_eq!(ask(&ec2, "status", &other, "").code(), 0);
 }
 

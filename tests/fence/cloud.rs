@@ -8,7 +8,7 @@ use support::server::SOON;
 use support::{bench, eventually};
 use tempfile::TempDir;
 
-use super::harness::{Ended, fence};
+use super::harness::{Ended, fence, power_timeout};
 
 struct Cloud {
     fake: Fake,
@@ -41,8 +41,7 @@ impl Cloud {
     fn ask(&self, action: &str, plug: &str, more: &str) -> Ended {
         let token = token_file(self.directory.path());
         let lines = format!(
-            "action={action}\nbackend={}\nplug={plug}\ntoken_file={}\napi_url={}\nmetadata_url={}\npower_timeout=20\n\
-             {more}\n",
+            "action={action}\nbackend={}\nplug={plug}\ntoken_file={}\napi_url={}\nmetadata_url={}\n{more}\n",
             self.words.name,
             token.display(),
             self.url,
@@ -181,7 +180,7 @@ fn a_question_about_oneself_holds_up_no_order() {
                 world.log.clear();
                 world.fails("101/actions", wrong.clone());
             });
-            let ended = cloud.ask("off", "102", "login_timeout=3\npower_timeout=9");
+            let ended = cloud.ask("off", "102", "");
             assert_eq!(ended.code(), 0, "{} {wrong:?}: {}", cloud.words.name, ended.stderr);
             assert_eq!(cloud.fake.world().asked("101/actions"), 1);
         }
@@ -207,7 +206,7 @@ fn an_order_that_another_one_holds_up_is_given_again() {
 fn a_machine_that_is_never_free_is_not_off() {
     for cloud in Cloud::every() {
         cloud.change(|world| world.machines.get_mut(&102).unwrap().busy = true);
-        let ended = cloud.ask("off", "102", "power_timeout=3");
+        let ended = cloud.ask("off", "102", &power_timeout(3));
         assert_eq!(ended.code(), 1);
         assert!(
             ended.stderr.contains("pending event") || ended.stderr.contains("locked"),
@@ -216,7 +215,7 @@ fn a_machine_that_is_never_free_is_not_off() {
         );
         // Off, but something is still being done to it: that may be switching it on.
         cloud.change(|world| world.machines.get_mut(&102).unwrap().on = false);
-        assert_eq!(cloud.ask("off", "102", "power_timeout=3").code(), 1);
+        assert_eq!(cloud.ask("off", "102", &power_timeout(3)).code(), 1);
         assert_eq!(cloud.ask("status", "102", "").code(), 1);
     }
 }
@@ -253,7 +252,7 @@ fn too_many_requests_are_not_answered_by_more() {
             let wait = vec![("retry-after", "3600".to_owned())];
             world.fails("GET", Wrong::Says(429, wait, String::new()));
         });
-        let ended = cloud.ask("off", "102", "power_timeout=3");
+        let ended = cloud.ask("off", "102", &power_timeout(3));
         assert_eq!(ended.code(), 1);
         assert!(ended.stderr.contains("too many requests"), "{}", ended.stderr);
         assert!(cloud.fake.world().log.len() < 3, "{:?}", cloud.fake.world().log);
@@ -310,7 +309,7 @@ fn who_does_not_know_its_own_id_is_not_its_victim() {
 fn an_order_that_ends_badly_is_quoted() {
     for cloud in Cloud::every() {
         cloud.change(|world| world.actions_fail = true);
-        let ended = cloud.ask("off", "102", "power_timeout=4\nverbose=1");
+        let ended = cloud.ask("off", "102", &format!("{}\nverbose=1", power_timeout(4)));
         assert_eq!(ended.code(), 1);
         let word = format!("\"{}\"", cloud.words.failed);
         assert!(ended.stderr.contains(&word), "{}", ended.stderr);

@@ -190,7 +190,7 @@ fn boards(cost: &mut Cost) {
         }
     };
     let on = || {
-        let ended = emulator.ask("on", NODES[0], "power_timeout=40");
+        let ended = emulator.ask("on", NODES[0], "");
         assert_eq!(ended.code(), 0);
     };
     cost.add(compare(

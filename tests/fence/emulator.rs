@@ -8,7 +8,7 @@ use support::server::{SOON, free_port};
 use support::wait::until;
 use tempfile::TempDir;
 
-use super::harness::{Ended, fence};
+use super::harness::{Ended, emulator_timeouts, fence};
 
 /// Where tests/setup puts it.
 fn emulator_program() -> PathBuf {
@@ -87,7 +87,11 @@ impl Emulator {
 
     pub(crate) fn ask(&self, action: &str, plug: &str, more: &str) -> Ended {
         let ca = certificate("ca.pem");
-        ask_at(self.port, action, plug, &format!("ssl_cacert={ca}\n{more}"))
+        self.ask_without_ca(action, plug, &format!("ssl_cacert={ca}\n{more}"))
+    }
+
+    pub(crate) fn ask_without_ca(&self, action: &str, plug: &str, more: &str) -> Ended {
+        ask_at(self.port, action, plug, &format!("{}\n{more}", emulator_timeouts()))
     }
 }
 

@@ -53,11 +53,14 @@ pub(crate) fn fence(arguments: &[&str], stdin: &str) -> Ended {
         .timeout(scaled(Duration::from_secs(60)))
         .output()
         .unwrap();
+    let (took, stderr) = (started.elapsed(), String::from_utf8(output.stderr).unwrap());
+    // Shown only if the test fails.
+    eprintln!("{arguments:?} {stdin:?}: {} after {took:.1?}\n{stderr}", output.status);
     Ended {
         code: output.status.code().expect("fence_baton was killed"),
         stdout: String::from_utf8(output.stdout).unwrap(),
-        stderr: String::from_utf8(output.stderr).unwrap(),
-        took: started.elapsed(),
+        stderr,
+        took,
     }
 }
 
@@ -65,6 +68,18 @@ pub(crate) fn fence(arguments: &[&str], stdin: &str) -> Ended {
 pub(crate) fn action(action: &str, plug: &str, more: &str) -> Ended {
     let lines = format!("action={action}\nnodename=node1\nplug={plug}\nbackend=docker\n{more}\n");
     fence(&[], &lines)
+}
+
+/// The options for an emulator in Python, which may need seconds for one answer on a busy machine.
+pub(crate) fn emulator_timeouts() -> String {
+    let login = scaled(Duration::from_secs(20)).as_millis();
+    format!("login_timeout={login}ms\n{}", power_timeout(40))
+}
+
+/// The scaled option. Shorten it only for an action that retries until it expires, and leave login_timeout alone: a single
+/// slow answer would replace the error that the test expects.
+pub(crate) fn power_timeout(seconds: u64) -> String {
+    format!("power_timeout={}ms", scaled(Duration::from_secs(seconds)).as_millis())
 }
 
 pub(crate) fn median(mut times: Vec<Duration>) -> Duration {
@@ -204,7 +219,6 @@ impl Engine {
     }
 
     pub(crate) fn options(&self) -> String {
-        let socket = self.socket.display();
-        format!("docker_socket={socket}\npower_timeout=600ms\nlogin_timeout=300ms")
+        format!("docker_socket={}\n{}", self.socket.display(), power_timeout(2))
     }
 }

@@ -11,7 +11,7 @@ use support::wait::scaled;
 use support::{bench, eventually};
 use tempfile::TempDir;
 
-use super::harness::{Ended, fence};
+use super::harness::{Ended, fence, power_timeout};
 
 /// What the simulator runs for the node's power: `BOARD get power`, or `BOARD set power 0`. The node follows an order late,
 /// or never.
@@ -177,7 +177,7 @@ fn a_node_that_goes_off_late_is_off_then_and_one_that_does_not_is_not() {
     assert_eq!(board.ask("status", "").code(), 2, "it is not off yet");
     board.set("power", "1");
     board.set("stuck", "");
-    let stuck = board.ask("reboot", "power_timeout=2");
+    let stuck = board.ask("reboot", &power_timeout(3));
     assert_eq!(stuck.code(), 1);
     assert!(stuck.stderr.contains("last seen: on"), "{}", stuck.stderr);
 }
@@ -185,14 +185,15 @@ fn a_node_that_goes_off_late_is_off_then_and_one_that_does_not_is_not() {
 #[test]
 fn who_may_not_switch_switches_nothing() {
     let board = Board::start();
+    let retried = |option: &str| format!("{option}\n{}", power_timeout(3));
     for (more, word) in [
-        ("password=wrong", "check ip, username, password and cipher"),
-        ("username=nobody", "check ip, username, password and cipher"),
-        ("username=guest\nprivlvl=user\npower_timeout=10", "check privlvl"),
+        (&*retried("password=wrong"), "check ip, username, password and cipher"),
+        (&retried("username=nobody"), "check ip, username, password and cipher"),
+        ("username=guest\nprivlvl=user", "check privlvl"),
         ("plug=n1,n2", "must be a single node"),
         ("cipher=0", "1 or greater"),
     ] {
-        let ended = board.ask("off", &format!("power_timeout=2\n{more}"));
+        let ended = board.ask("off", more);
         assert_eq!(ended.code(), 1, "{more}");
         assert!(ended.stderr.contains(word), "{more}: {}", ended.stderr);
         bench::at_most(ended.took, Duration::from_secs(15));

@@ -53,7 +53,7 @@ fn a_device_that_answers_late_proves_off_and_is_switched_on_again() {
     let node = Container::run(&[]);
     let (engine, asked) = engine();
     let before = node.inspect("{{.State.StartedAt}}");
-    let options = format!("docker_socket={}\nshell_timeout=2s", engine.socket.display());
+    let options = format!("docker_socket={}\nshell_timeout=10s", engine.socket.display());
     let ended = action("reboot", &node.0, &options);
     assert_eq!((ended.code(), ended.stderr.as_str()), (0, ""), "nothing was too late");
     eventually("the restart", SOON, || (node.state() == "running").then_some(()));

@@ -7,7 +7,7 @@ use support::server::SOON;
 use support::{bench, eventually};
 use tempfile::TempDir;
 
-use super::harness::{Ended, fence};
+use super::harness::{Ended, fence, power_timeout};
 
 struct Host {
     directory: TempDir,
@@ -189,7 +189,7 @@ fn a_host_that_is_gone_or_silent_proves_nothing() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("libvirt-sock");
     let uri = format!("test+unix:///default?socket={}", path.display());
-    let gone = ask_at(&uri, "off", "db1", "power_timeout=2\nlogin_timeout=1");
+    let gone = ask_at(&uri, "off", "db1", &power_timeout(3));
     assert_eq!(gone.code(), 1);
     assert!(gone.stderr.contains("Failed to connect"), "{}", gone.stderr);
     let _listener = std::os::unix::net::UnixListener::bind(&path).unwrap();

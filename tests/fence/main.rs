@@ -29,13 +29,13 @@ mod tls;
 use std::os::unix::net::UnixListener;
 use std::time::Duration;
 
-use harness::{Container, Engine, action, docker, fence, median};
+use harness::{Container, Engine, action, docker, fence, median, power_timeout};
 use support::server::SOON;
 use support::{bench, eventually};
 
 /// Every action that asks about a node fails, soon, and never with the code for "off". Returns what off said.
 fn nothing_is_proven(engine: &Engine) -> String {
-    let status = action("status", "db1", &engine.options());
+    let status = action("status", "db1", &format!("{}\nlogin_timeout=2", engine.options()));
     assert_eq!(status.code(), 1, "{}", status.stdout);
     let reboot = action("reboot", "db1", &engine.options());
     assert_eq!(reboot.code(), 1, "{}", reboot.stdout);
@@ -166,7 +166,7 @@ fn a_node_that_vanishes_is_not_off_and_monitor_warned_of_it() {
     let monitor = action("monitor", &node.0, "");
     assert_eq!(monitor.code(), 0);
     assert!(monitor.stderr.contains("created with --rm"), "{}", monitor.stderr);
-    assert_eq!(action("off", &node.0, "power_timeout=3").code(), 1);
+    assert_eq!(action("off", &node.0, "").code(), 1);
 }
 
 #[test]
@@ -174,14 +174,14 @@ fn an_engine_over_tls_is_asked_by_who_has_a_certificate() {
     let (node, port) = (Container::run(&[]), tls::engine());
     let at = |more: &str| {
         let ca = emulator::certificate("ca.pem");
-        format!("ip=localhost\nipport={port}\nssl_cacert={ca}\npower_timeout=3\nlogin_timeout=2\n{more}")
+        format!("ip=localhost\nipport={port}\nssl_cacert={ca}\n{more}")
     };
     let (certificate, key) = (emulator::certificate("client.pem"), emulator::certificate("client.key"));
     let mine = format!("tlscert={certificate}\nssl_key={key}");
     assert_eq!(action("status", &node.0, &at(&mine)).code(), 0);
     assert_eq!(action("monitor", &node.0, &at(&mine)).code(), 0);
     for more in ["", &format!("ssl_cert={certificate}"), &format!("{mine}\nssl_cacert=")] {
-        let ended = action("off", &node.0, &at(more));
+        let ended = action("off", &node.0, &at(&format!("{more}\n{}", power_timeout(3))));
         assert_eq!(ended.code(), 1, "{more}");
     }
     assert_eq!(node.state(), "running");

@@ -9,7 +9,7 @@ use support::bench;
 
 use super::board::{Asked, Board, Reply, reply};
 use super::emulator::{Emulator, NODES, ask_at, certificate};
-use super::harness::Ended;
+use super::harness::{Ended, power_timeout};
 
 #[test]
 fn a_system_whose_state_follows_late_is_switched_and_others_are_left_alone() {
@@ -24,24 +24,22 @@ fn a_system_whose_state_follows_late_is_switched_and_others_are_left_alone() {
         assert!(list.stdout.contains(&format!("{node},,{word}\n")), "{}", list.stdout);
     }
     // A reboot waits for off and not for on.
-    let reboot = emulator.ask("reboot", &format!("{},{}", NODES[0], NODES[2]), "power_timeout=40");
+    let reboot = emulator.ask("reboot", &format!("{},{}", NODES[0], NODES[2]), "");
     assert_eq!(reboot.code(), 0);
-    assert_eq!(emulator.ask("on", NODES[1], "power_timeout=40").code(), 0);
+    assert_eq!(emulator.ask("on", NODES[1], "").code(), 0);
     assert_eq!(emulator.ask("monitor", NODES[1], "").code(), 0);
 }
 
 #[test]
 fn an_unknown_system_is_not_off() {
     let emulator = Emulator::start("");
-    for (plug, word) in [
-        ("bbbbbbbb-0000-0000-0000-000000000001", "has no system"),
-        ("../Managers/1", "must be a system ID"),
-        // The emulator leads from a name to an id; a link of a board is never followed.
-        ("000001", "status 307"),
+    for (plug, limit, word) in [
+        ("bbbbbbbb-0000-0000-0000-000000000001", "", "has no system"),
+        ("../Managers/1", "", "must be a system ID"),
+        // The emulator redirects a name to an ID. The agent never follows a redirect, and retries until the timeout.
+        ("000001", &power_timeout(3), "status 307"),
     ] {
         for action in ["off", "reboot", "status"] {
-            // Only the redirect is retried until the timeout.
-            let limit = if word == "status 307" { "power_timeout=1" } else { "" };
             let ended = emulator.ask(action, plug, limit);
             assert_eq!(ended.code(), 1, "{action} {plug}");
             assert!(ended.stderr.contains(word), "{}", ended.stderr);
@@ -82,16 +80,20 @@ fn a_board_is_believed_by_authority_or_by_its_very_certificate() {
         .unwrap();
     let printed = String::from_utf8(openssl.stdout).unwrap();
     let pin = printed.trim().split('=').nth(1).unwrap();
-    let ask = |more: &str| ask_at(emulator.port, "status", NODES[0], &format!("{more}\nlogin_timeout=2"));
+    let ask = |more: &str| emulator.ask_without_ca("status", NODES[0], more);
     assert_eq!(ask(&format!("ssl_pin={pin}")).code(), 0);
     assert_eq!(ask("ssl_insecure=1").code(), 0);
     let wrong = pin.replace(|c: char| c.is_ascii_digit(), "0");
-    for more in ["", "ssl_insecure=1\nssl_secure=1", &format!("ssl_pin={wrong}")] {
+    for (more, reason) in [
+        ("", "invalid peer certificate"),
+        ("ssl_insecure=1\nssl_secure=1", "invalid peer certificate"),
+        (&format!("ssl_pin={wrong}"), "fingerprint"),
+    ] {
         let ended = ask(more);
         assert_eq!(ended.code(), 1, "{more}");
+        assert!(ended.stderr.contains(reason), "{}", ended.stderr);
     }
-    assert!(ask(&format!("ssl_pin={wrong}")).stderr.contains("fingerprint"));
-    let monitor = ask_at(emulator.port, "monitor", NODES[0], "ssl_insecure=1");
+    let monitor = emulator.ask_without_ca("monitor", NODES[0], "ssl_insecure=1");
     assert!(monitor.stderr.contains("set ssl_pin"), "{}", monitor.stderr);
 }
 
@@ -140,7 +142,7 @@ fn system(state: &str) -> String {
 }
 
 fn off_at(board: &Board, more: &str) -> Ended {
-    let more = format!("ssl=0\nusername=admin\npassword=s3cret\npower_timeout=3\nlogin_timeout=1\n{more}");
+    let more = format!("ssl=0\nusername=admin\npassword=s3cret\n{more}");
     let ended = ask_at(board.port, "off", "1", &more);
     assert!(!ended.stderr.contains("s3cret"), "{}", ended.stderr);
     bench::at_most(ended.took, Duration::from_secs(30));
@@ -175,7 +177,7 @@ fn what_a_board_says_wrongly_proves_nothing_and_is_quoted() {
         (always(404, String::new()), "does not prove that the node is off"),
         (always(200, system("PoweringOff")), "last seen: on"),
     ] {
-        let ended = off_at(&board, "");
+        let ended = off_at(&board, &power_timeout(3));
         assert_eq!(ended.code(), 1, "{word}");
         assert!(ended.stderr.contains(word), "{}", ended.stderr);
     }
@@ -255,10 +257,7 @@ fn with_sessions(asked: &Asked, before: usize) -> Reply {
 #[test]
 fn a_session_is_opened_renewed_and_closed() {
     let board = Board::answering(with_sessions);
-    assert_eq!(
-        off_at(&board, "redfish_auth=session\npower_timeout=20\nlogin_timeout=5").code(),
-        0
-    );
+    assert_eq!(off_at(&board, "redfish_auth=session").code(), 0);
     assert_eq!(board.count("POST /redfish/v1/SessionService"), 2, "{:?}", board.asked());
     assert_eq!(
         board.count("DELETE /redfish/v1/SessionService/Sessions/"),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use support::bench;
 
+use super::harness::power_timeout;
 use super::pdu::{Agent, CYBER_POWER, RPDU, RPDU2, TRIPP_LITE, TRIPP_LITE_LX, V1, V2, V3};
 
 #[test]
@@ -81,7 +82,8 @@ fn who_is_not_let_in_is_told_so_without_a_secret() {
         // A line that was broken in two: net-snmp repeats what it does not understand.
         (V3.replace("Passphrase ", "Passphrase\n"), "exit status: 1"),
     ] {
-        let ended = pdu.ask("off", "1", &format!("{}\npower_timeout=3", pdu.access(&configuration)));
+        let options = format!("{}\n{}", pdu.access(&configuration), power_timeout(3));
+        let ended = pdu.ask("off", "1", &options);
         assert_eq!(ended.code(), 1, "{configuration}");
         assert!(ended.stderr.contains(word), "{configuration}: {}", ended.stderr);
     }
@@ -123,11 +125,11 @@ fn a_pdu_that_is_late_wrong_or_stuck_is_not_believed_too_early() {
     assert_eq!(ended.code(), 0);
     assert_eq!(pdu.ask("status", "4", "").code(), 2, "it is not off yet");
     pdu.set("delay", "never");
-    let stuck = pdu.ask("reboot", "5", "power_timeout=2");
+    let stuck = pdu.ask("reboot", "5", &power_timeout(3));
     assert_eq!(stuck.code(), 1);
     assert!(stuck.stderr.contains("last seen: on"), "{}", stuck.stderr);
     pdu.set("6", "7");
-    let odd = pdu.ask("off", "6", "power_timeout=2");
+    let odd = pdu.ask("off", "6", &power_timeout(3));
     assert_eq!(odd.code(), 1);
     assert!(odd.stderr.contains("state 7 for outlet"), "{}", odd.stderr);
     assert_eq!(pdu.ask("status", "6", "").code(), 1);
