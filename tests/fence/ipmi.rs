@@ -185,10 +185,12 @@ fn a_node_that_goes_off_late_is_off_then_and_one_that_does_not_is_not() {
 #[test]
 fn who_may_not_switch_switches_nothing() {
     let board = Board::start();
-    let retried = |option: &str| format!("{option}\n{}", power_timeout(3));
+    // A failed login is retried until the timeout.
+    let wrong_password = format!("password=wrong\n{}", power_timeout(3));
+    let unknown_user = format!("username=nobody\n{}", power_timeout(3));
     for (more, word) in [
-        (&*retried("password=wrong"), "check ip, username, password and cipher"),
-        (&retried("username=nobody"), "check ip, username, password and cipher"),
+        (wrong_password.as_str(), "check ip, username, password and cipher"),
+        (unknown_user.as_str(), "check ip, username, password and cipher"),
         ("username=guest\nprivlvl=user", "check privlvl"),
         ("plug=n1,n2", "must be a single node"),
         ("cipher=0", "1 or greater"),
