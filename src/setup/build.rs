@@ -24,6 +24,7 @@ use super::secrets::{self, Authority};
 use super::session::{self, Session};
 use super::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, ClusterSpec, Mode, PASSWORD_FILE};
 use super::task::Task;
+use super::timing;
 use crate::alerts::config::AlertConfig;
 use crate::cluster::corosync;
 use crate::context::{ClusterContext, PATIENT};
@@ -131,11 +132,11 @@ fn build(
         if is_interactive && ask_for_source(&mut spec, &facts, &mut login)? {
             continue;
         }
-        let layout = match Layout::new(&spec, &facts, &in_use) {
+        let mut layout = match Layout::new(&spec, &facts, &in_use) {
             Ok(layout) => layout,
             Err(problems) => return Ok(refuse(&problems)),
         };
-        let problems = probe(&session, &layout)?;
+        let problems = probe(&session, &mut layout)?;
         if !problems.is_empty() {
             return Ok(refuse(&problems));
         }
@@ -173,9 +174,15 @@ fn ask_for_source(spec: &mut ClusterSpec, facts: &[NodeFacts], login: &mut Optio
     Ok(false)
 }
 
-/// The checks that the nodes must carry out: fence devices, alerts and ports.
-fn probe(session: &Session, layout: &Layout<'_>) -> Result<Vec<Problem>> {
-    let mut problems = session.failing_fence_devices(layout.spec);
+/// The checks that the nodes must carry out: fence devices, alerts and ports. Quick devices shorten the fencing delay.
+fn probe(session: &Session, layout: &mut Layout<'_>) -> Result<Vec<Problem>> {
+    let answers = session.ask_fence_devices(layout.spec);
+    if let Some(slowest) = answers.iter().flatten().max()
+        && !layout.spec.devices.iter().any(FenceDevice::is_cloud)
+    {
+        layout.fencing_delay = layout.fencing_delay.min(timing::estimated_fencing_delay(*slowest));
+    }
+    let mut problems = Vec::from_iter(answers.into_iter().filter_map(|answer| answer.err()));
     if let Some(alerts) = &layout.spec.monitoring.alerts {
         problems.extend(monitoring::unable_to_send(
             session,

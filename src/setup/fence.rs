@@ -1,10 +1,11 @@
 //! Fence devices as an administrator enters them. Their options may be credentials, so no error repeats them.
 
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+use crate::cloud;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::{Pairs, pairs};
 use crate::error::{During, Error, Result};
@@ -90,6 +91,12 @@ impl FenceDevice {
             .any(|(name, value)| name == "backend" && value == "manual")
     }
 
+    /// A cloud's API answers at once, and takes many seconds to power a machine off.
+    pub(crate) fn is_cloud(&self) -> bool {
+        let mut options = self.options.iter();
+        options.any(|(name, value)| name == "backend" && cloud::NAMES.contains(&value.as_str()))
+    }
+
     pub(crate) fn fences(&self, node: &str) -> bool {
         let mut options = self.options.iter();
         options.any(|(name, value)| name == HOST_CHECK || hosts(name, value).any(|host| host == node))
@@ -119,7 +126,9 @@ impl FenceDevice {
     }
 
     /// Asks the device for the power status of a running node, the way Pacemaker would. It switches nothing.
-    pub(crate) fn check_status(&self, node: &str) -> Result<()> {
+    /// Returns how long that took.
+    pub(crate) fn check_status(&self, node: &str) -> Result<Duration> {
+        let began = Instant::now();
         let command = match self.agent.as_str() {
             "fence_baton" => Command::new(RUNNING).args(["fence_baton"]),
             agent => Command::new(format!("/usr/sbin/{agent}")),
@@ -128,7 +137,7 @@ impl FenceDevice {
         let printed = format!("{} {}", output.stderr, output.stdout);
         let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
         match output.status.code() {
-            Some(0) => Ok(()),
+            Some(0) => Ok(began.elapsed()),
             // fence_* agents also exit with 2 for an invalid option.
             Some(2) => Err(Error::State(format!(
                 "it does not report {node} as powered on: {printed}"

@@ -124,12 +124,13 @@ impl Session {
             .collect()
     }
 
-    /// Asks each device for the status of each of its nodes, from every other node: any of them may have to fence it.
-    pub(crate) fn failing_fence_devices(&self, spec: &ClusterSpec) -> Vec<Problem> {
+    /// Asks each device for the status of each of its nodes, from every other node: any of them may have to fence it. Returns
+    /// how long each answer took.
+    pub(crate) fn ask_fence_devices(&self, spec: &ClusterSpec) -> Vec<std::result::Result<Duration, Problem>> {
         // The cloud's have had their own check, and their token file does not exist yet.
         let checked = spec.cloud.devices();
         let check = |node: &Node| {
-            let mut problems = Vec::new();
+            let mut answers = Vec::new();
             for device in spec
                 .devices
                 .iter()
@@ -140,15 +141,16 @@ impl Session {
                     .iter()
                     .filter(|name| **name != node.name && device.fences(name))
                 {
-                    if let Err(error) = query::<()>(node, &Task::CheckFence(device.clone(), target.clone())) {
+                    let answer = query(node, &Task::CheckFence(device.clone(), target.clone()));
+                    answers.push(answer.map_err(|error| {
                         let error = fence::redact(&error.to_string(), &spec.devices);
                         let error = error.trim_start_matches(&format!("{}: ", node.name));
                         let problem = format!("{} cannot get the power status of {target}: {error}", device.agent);
-                        problems.push(Problem::on(&node.name, problem, None));
-                    }
+                        Problem::on(&node.name, problem, None)
+                    }));
                 }
             }
-            problems
+            answers
         };
         at_once(&self.nodes, check).concat()
     }

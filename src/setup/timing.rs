@@ -23,9 +23,17 @@ pub(crate) struct Timeouts {
     /// How long a replica waits for its source before it reconnects.
     pub(crate) replica_net: u32,
     pub(crate) watchdog: u32,
-    /// When two nodes lose contact, this delay lets the primary's node win the fencing race.
+    /// When two nodes lose contact, a delay lets the primary's node win the fencing race. This is the longest that setup
+    /// chooses without a drill.
     pub(crate) fencing_delay: u64,
 }
+
+/// The fencing delay in seconds for a device of which nothing was measured.
+pub(crate) const UNKNOWN_DEVICE_DELAY: u64 = 10;
+/// The primary's node may have to elect itself coordinator before it fences.
+const SHORTEST_DELAY: u64 = 3;
+/// How long a machine may run on after its device has accepted the request to power it off.
+const SWITCHING: Duration = Duration::from_secs(1);
 
 /// Commits of a new cluster wait for a replica until two monitors in a row have seen no acknowledgement.
 pub(crate) const EARLY_FALLBACK: (&str, &str) = ("alone_after", "1s");
@@ -40,7 +48,7 @@ impl Timing {
                 demote: 60,
                 replica_net: 10,
                 watchdog: 20,
-                fencing_delay: 10,
+                fencing_delay: UNKNOWN_DEVICE_DELAY,
             },
             Timing::Fast => Timeouts {
                 totem: corosync::FAST_TOTEM,
@@ -49,7 +57,7 @@ impl Timing {
                 demote: 30,
                 replica_net: 4,
                 watchdog: 5,
-                fencing_delay: 3,
+                fencing_delay: SHORTEST_DELAY,
             },
         }
     }
@@ -63,7 +71,12 @@ impl Timing {
 /// The fencing delay in seconds for a device that took this long. Twice that leaves a margin for a busy device.
 pub(crate) fn fencing_delay(measured: Duration) -> u64 {
     let twice = u64::try_from((2 * measured).as_millis().div_ceil(1000)).unwrap_or(u64::MAX);
-    twice.max(Timing::Fast.timeouts().fencing_delay)
+    twice.max(SHORTEST_DELAY)
+}
+
+/// The same for a device that took this long to report a node's status. A power-off request begins with such a query.
+pub(crate) fn estimated_fencing_delay(status: Duration) -> u64 {
+    fencing_delay(2 * status + SWITCHING)
 }
 
 #[cfg(test)]
@@ -74,5 +87,11 @@ mod tests {
     fn the_fencing_delay_is_twice_the_measured_time_and_at_least_three_seconds() {
         let delays = [200, 1600, 11_000].map(|millis| fencing_delay(Duration::from_millis(millis)));
         assert_eq!(delays, [3, 4, 22]);
+    }
+
+    #[test]
+    fn a_device_that_answers_slowly_gets_a_longer_estimate() {
+        let delays = [20, 250, 1000, 2000].map(|millis| estimated_fencing_delay(Duration::from_millis(millis)));
+        assert_eq!(delays, [3, 3, 6, 10]);
     }
 }

@@ -167,6 +167,13 @@ impl Used {
             ] {
                 assert!(told.contains(phrase), "{phrase}: {told}");
             }
+            // The drill's own figure includes Corosync's timeouts, which must not count for the delay.
+            let number_after = |phrase: &str| -> f32 {
+                let (_, rest) = told.split_once(phrase).unwrap();
+                rest.split(' ').next().unwrap().parse().unwrap()
+            };
+            let (took, delay) = (number_after("was fenced in "), number_after("delay is now "));
+            assert!(delay < 2.0 * took - 5.0, "{told}");
         }
         nodes.run_on_n1(&format!(
             "set -e; {0} </var/lib/baton/application-users.sql

@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use super::pacemaker;
-use crate::cluster::fencing::FENCING_DELAY;
+use crate::cluster::fencing::{FENCING_DELAY, priority_delay};
+use crate::cluster::totem::Totem;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
@@ -11,7 +12,7 @@ use crate::operations::{fence_test, standby, switchover};
 use crate::output;
 use crate::remote::join;
 use crate::setup::plan::step::Drill;
-use crate::setup::timing::{self, Timing};
+use crate::setup::timing::{self, UNKNOWN_DEVICE_DELAY};
 use crate::sys::deadline::Deadline;
 use crate::sys::signals::SignalGuard;
 
@@ -37,7 +38,7 @@ pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
         return Ok(Health::Fine);
     }
     if drill.fences {
-        fence(&mut context, &drill.replica)?;
+        fence(&mut context, drill)?;
     }
     if !drill.switches {
         return Ok(Health::Fine);
@@ -52,7 +53,9 @@ pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
     require_success(away?.max(back?), &format!("baton switchover {}", drill.primary))
 }
 
-fn fence(context: &mut ClusterContext, node: &str) -> Result<Health> {
+fn fence(context: &mut ClusterContext, drill: &Drill) -> Result<Health> {
+    let node = drill.replica.as_str();
+    let totem = Totem::ask(&context.tools.with(Deadline::after(FENCE_LIMIT)))?;
     // In standby, the node is not one that commits wait for.
     output::say(&format!(
         "Putting {node} in standby. If you interrupt this, run: baton unstandby {node}"
@@ -68,7 +71,9 @@ fn fence(context: &mut ClusterContext, node: &str) -> Result<Health> {
     }
     let took = began.elapsed();
     output::say(&format!("{node} was fenced in {}, and is booting.", seconds(took)));
-    adapt_fencing_delay(context, took)?;
+    // The result travels through Corosync, which delivers nothing until it has declared the node lost.
+    let until_off = took.saturating_sub(totem.shortest_detection());
+    adapt_fencing_delay(context, drill, timing::fencing_delay(until_off))?;
     let waiting_for = format!("{node} to boot (power it on, then run: baton unstandby {node})");
     Deadline::after(BOOT_LIMIT).poll(&waiting_for, Duration::from_secs(1), || {
         let status = context.refresh().and_then(|()| context.status());
@@ -85,15 +90,12 @@ fn fence(context: &mut ClusterContext, node: &str) -> Result<Health> {
 }
 
 /// Only two nodes have a delay. A longer one that an administrator has chosen stays.
-fn adapt_fencing_delay(context: &ClusterContext, took: Duration) -> Result<()> {
-    let Some(current) = context.configuration.option(FENCING_DELAY) else {
+fn adapt_fencing_delay(context: &ClusterContext, drill: &Drill, needed: u64) -> Result<()> {
+    let Some(current) = priority_delay(&context.configuration).map(|delay| delay.as_secs()) else {
         return Ok(());
     };
-    let (current, needed) = (
-        current.trim_end_matches('s').parse::<u64>(),
-        timing::fencing_delay(took),
-    );
-    if current.is_ok_and(|current| current < needed || current == Timing::Production.timeouts().fencing_delay) {
+    let is_estimate = current == drill.estimated_delay || current == UNKNOWN_DEVICE_DELAY;
+    if current < needed || is_estimate {
         pacemaker::set_fencing_delay(needed)?;
         output::say(&format!(
             "{FENCING_DELAY} is now {needed} s, so that the primary's node wins a fencing race."

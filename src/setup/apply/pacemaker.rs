@@ -19,7 +19,7 @@ use crate::ocf::env::Env;
 use crate::setup::fence::FenceDevice;
 use crate::setup::plan::change::ADOPTED_RESOURCE;
 use crate::setup::spec::ban_id;
-use crate::setup::timing::Timing;
+use crate::setup::timing::UNKNOWN_DEVICE_DELAY;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{files, process};
@@ -245,7 +245,7 @@ pub(super) fn resize(nodes: &[String]) -> Result<()> {
     if nodes.len() != 2 {
         run("crm_attribute", &["--name", FENCING_DELAY, "--delete"])?;
     } else if Configuration::ask(&tools())?.option(FENCING_DELAY).is_none() {
-        set_fencing_delay(Timing::Production.timeouts().fencing_delay)?;
+        set_fencing_delay(UNKNOWN_DEVICE_DELAY)?;
     }
     for id in fence_devices(FenceDevice::is_manual)? {
         set_parameter(&id, &[], "pcmk_host_list", &nodes.join(" "))?;

@@ -39,6 +39,7 @@ impl Layout<'_> {
                 replica,
                 fences,
                 switches,
+                estimated_delay: self.fencing_delay,
                 advice: warnings::repointing(self),
             }),
         ))

@@ -27,7 +27,7 @@ fn the_example_shows_what_setup_configures() {
     objects.extend(resources::new_vips(
         &Vips::default().request(Some("10.86.0.100/24"), None).unwrap(),
     ));
-    objects.extend(resources::base(2, Vec::new(), Timing::Fast));
+    objects.extend(resources::base(2, Vec::new(), 3));
     let script = crm::script(&dual_primary::adapt(&pair(), objects));
     assert_eq!(
         commands(&script),

@@ -25,6 +25,8 @@ pub(crate) struct Layout<'a> {
     pub(crate) recipients: Vec<&'a NodeFacts>,
     pub(crate) firewall: Option<Firewall>,
     pub(crate) tls: Tls,
+    /// In seconds, for a new cluster of two nodes.
+    pub(crate) fencing_delay: u64,
     /// What a new cluster requires of every server.
     pub(super) settings: Settings,
     pub(super) server_ids: BTreeMap<String, u32>,
@@ -83,6 +85,7 @@ impl<'a> Layout<'a> {
             recipients,
             firewall,
             tls,
+            fencing_delay: spec.timing.timeouts().fencing_delay,
             settings,
             server_ids,
         })

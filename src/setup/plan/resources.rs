@@ -65,7 +65,7 @@ impl Layout<'_> {
                 };
                 let mut objects = database(&default_resource(), nodes, instances, params, spec.timing);
                 objects.extend(spec.vip_resources());
-                objects.extend(base(nodes, properties, spec.timing));
+                objects.extend(base(nodes, properties, self.fencing_delay));
                 objects.extend(spec.witness.as_deref().map(ban));
                 dual_primary::adapt(spec, objects)
             }
@@ -230,7 +230,7 @@ fn vip(id: &str, vip: IpNet, extra_params: &[(&str, &str)], meta: (&str, &str)) 
 }
 
 /// Everything in a new cluster except its resources and constraints.
-pub(super) fn base(nodes: usize, extra_properties: Pairs, timing: Timing) -> Vec<Object> {
+pub(super) fn base(nodes: usize, extra_properties: Pairs, fencing_delay: u64) -> Vec<Object> {
     let mut properties = pairs(&[
         ("no-quorum-policy", "stop"),
         ("node-health-strategy", "custom"),
@@ -238,10 +238,7 @@ pub(super) fn base(nodes: usize, extra_properties: Pairs, timing: Timing) -> Vec
         ("cluster-recheck-interval", "5min"),
     ]);
     if nodes == 2 {
-        properties.push((
-            FENCING_DELAY.to_owned(),
-            format!("{}s", timing.timeouts().fencing_delay),
-        ));
+        properties.push((FENCING_DELAY.to_owned(), format!("{fencing_delay}s")));
     }
     vec![
         // crmsh accepts only one such command in a script.

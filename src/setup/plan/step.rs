@@ -61,6 +61,8 @@ pub(crate) struct Drill {
     pub(crate) replica: String,
     pub(crate) fences: bool,
     pub(crate) switches: bool,
+    /// The fencing delay in seconds that setup would choose without a drill.
+    pub(crate) estimated_delay: u64,
     /// What the administrator should do first.
     pub(crate) advice: Vec<String>,
 }

@@ -70,7 +70,7 @@ fn the_examples_show_what_setup_configures() {
         objects.extend(resources::new_vips(
             &Vips::default().request(Some("10.86.0.100/24"), reader).unwrap(),
         ));
-        objects.extend(resources::base(count, Vec::new(), Timing::Fast));
+        objects.extend(resources::base(count, Vec::new(), 3));
         assert_eq!(commands(&crm::script(&objects)), commands(example));
     }
 }
