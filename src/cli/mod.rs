@@ -154,6 +154,13 @@ enum Command {
         #[command(flatten)]
         consent: Consent,
     },
+    /// Change how quickly the cluster declares a server or a node failed, without an outage
+    Timing {
+        /// The new timing profile
+        profile: setup::Timing,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Write the recommended replication settings for this node's server; your own settings are kept
     Tune,
     /// Replace a node's data with a copy from another node, which stays online
@@ -271,6 +278,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Restart { node, consent } => standby::restart(&mut context()?, node.as_deref(), consent.yes),
         Command::ApplyConfig { files, consent } => setup::apply_config(&mut context()?, files, consent.yes),
         Command::RenewCertificates { consent } => setup::renew_certificates(&mut context()?, consent.yes),
+        Command::Timing { profile, consent } => setup::change_timing(&mut context()?, *profile, consent.yes),
         Command::Tune => tune::run(&context()?),
         Command::Repair { node, keep, consent } => match (context()?, node) {
             (context, Some(node)) if !context.resource.is_dual_primary() => repair::run(&context, node, consent.yes),

@@ -1,4 +1,4 @@
-//! Reads and edits corosync.conf. An edit changes the node list and what depends on its length, and preserves every other line.
+//! Reads and edits corosync.conf. An edit changes the node list or the timeouts, and preserves every other line.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -13,18 +13,16 @@ pub(crate) const BOOT_DELAY_FILE: &str = "/etc/systemd/system/corosync.service.d
 pub(crate) const OWN_CLUSTER: &str = "baton";
 /// The name of the single-node cluster in Debian's package.
 const PACKAGE_DEFAULT: &str = "debian";
-/// A node is declared lost after the token timeout plus `consensus`, which is 1.2 times the token by default: after 2.2 s.
-pub(crate) const FAST_TOTEM: &str = "    token: 1000\n    token_coefficient: 0\n";
-/// With the default pings, a link that went down during a stall would need half the token timeout to come back.
-pub(crate) const PRODUCTION_TOTEM: &str = "    token: 8000\n    token_coefficient: 0\n    interface {\n        \
-    linknumber: 0\n        knet_ping_interval: 250\n        knet_ping_timeout: 2000\n    }\n";
 const DEFAULT_TOKEN: u64 = 3000;
-const PRODUCTION_TOKEN: &str = "8000";
-/// A lone survivor has no one to agree with, so only a cluster of two nodes may have a consensus below the token.
+/// With this token timeout, a cluster of two nodes gets a short consensus: a lone survivor has no one to agree with.
+pub(crate) const LONG_TOKEN: u64 = 8000;
 const TWO_NODE_CONSENSUS: &str = "2000";
+/// With the default pings, a link that went down during a stall would need half the token timeout to come back.
+const PING_INTERVAL: u64 = 250;
+const LONGEST_PING_TIMEOUT: u64 = 2000;
 const TEMPLATE: &str = "# Written by `baton setup`, which maintains the node list.\n\
     totem {\n    version: 2\n    cluster_name: baton\n    transport: knet\n    crypto_cipher: aes256\n    \
-    crypto_hash: sha256\nTOTEM}\n\
+    crypto_hash: sha256\n}\n\
     quorum {\n    provider: corosync_votequorum\n}\n\
     logging {\n    to_syslog: no\n    to_logfile: yes\n    logfile: /var/log/corosync/corosync.log\n    timestamp: hires\n}\n\
     nodelist {\n}\n";
@@ -93,11 +91,12 @@ impl CorosyncConf {
         ids
     }
 
-    /// The configuration of baton's cluster with exactly these members. `totem` applies only to a new one.
-    pub(crate) fn with_members(&self, members: &[Member], totem: &str) -> Result<CorosyncConf> {
+    /// The configuration of baton's cluster with exactly these members. `token` applies only to a new one.
+    pub(crate) fn with_members(&self, members: &[Member], token: u64) -> Result<CorosyncConf> {
         let mut conf = self.clone();
         if !self.is_own() {
-            conf = CorosyncConf::parse(&TEMPLATE.replace("TOTEM", totem));
+            conf = CorosyncConf::parse(TEMPLATE);
+            conf.set_token(token);
         }
         for name in self.node_ids().keys() {
             let member = members.iter().find(|member| member.name == *name);
@@ -114,6 +113,42 @@ impl CorosyncConf {
             }
         }
         Ok(conf)
+    }
+
+    /// Sets the token timeout in milliseconds, and what depends on it. A silent node is declared lost after that time plus
+    /// `consensus`, which is 1.2 times the token by default.
+    pub(crate) fn set_token(&mut self, token: u64) {
+        for (key, value) in [
+            ("token", Some(token)),
+            ("token_coefficient", Some(0)),
+            ("consensus", None),
+        ] {
+            if let Some(totem) = self.sections("totem").pop() {
+                self.set(totem, key, value);
+            }
+        }
+        if let (None, Some(totem)) = (self.first_link(), self.sections("totem").pop()) {
+            let lines = ["    interface {", "        linknumber: 0", "    }"].map(str::to_owned);
+            self.lines.splice(totem.end - 1..totem.end - 1, lines);
+        }
+        let ping_timeout = LONGEST_PING_TIMEOUT.min(token / 2);
+        for (key, value) in [
+            ("knet_ping_interval", PING_INTERVAL),
+            ("knet_ping_timeout", ping_timeout),
+        ] {
+            if let Some(link) = self.first_link() {
+                self.set(link, key, Some(value));
+            }
+        }
+        self.update_two_node();
+    }
+
+    fn first_link(&self) -> Option<Range<usize>> {
+        let mut links = self.sections("interface").into_iter();
+        links.find(|link| {
+            self.value(link.clone(), "linknumber")
+                .is_none_or(|number| number == "0")
+        })
     }
 
     fn has_moved(&self, member: &Member) -> bool {
@@ -159,10 +194,8 @@ impl CorosyncConf {
         }
         // An administrator's own values stay.
         if let Some(totem) = self.sections("totem").pop()
-            && matches!(
-                ["token", "consensus"].map(|key| self.value(totem.clone(), key)),
-                [Some(PRODUCTION_TOKEN), None | Some(TWO_NODE_CONSENSUS)]
-            )
+            && self.value(totem.clone(), "token") == Some(&LONG_TOKEN.to_string())
+            && matches!(self.value(totem.clone(), "consensus"), None | Some(TWO_NODE_CONSENSUS))
         {
             self.set(totem, "consensus", is_pair.then_some(TWO_NODE_CONSENSUS));
         }
@@ -223,9 +256,7 @@ mod tests {
     }
 
     fn with_members(text: &str, count: u8) -> Result<String> {
-        Ok(CorosyncConf::parse(text)
-            .with_members(&members(count), FAST_TOTEM)?
-            .text())
+        Ok(CorosyncConf::parse(text).with_members(&members(count), 1000)?.text())
     }
 
     #[test]
@@ -256,7 +287,7 @@ mod tests {
     #[test]
     fn only_two_nodes_get_a_short_consensus() {
         let two = CorosyncConf::parse("")
-            .with_members(&members(2), PRODUCTION_TOTEM)
+            .with_members(&members(2), LONG_TOKEN)
             .unwrap()
             .text();
         let three = with_members(&two, 3).unwrap();
@@ -275,6 +306,25 @@ mod tests {
                 .unwrap()
                 .contains("9000")
         );
+    }
+
+    #[test]
+    fn a_new_token_gives_the_timeouts_of_a_new_cluster_whichever_release_wrote_the_file() {
+        let sorted = |conf: &CorosyncConf| {
+            let mut lines = conf.lines.clone();
+            lines.sort();
+            lines
+        };
+        let new = |token| CorosyncConf::parse("").with_members(&members(2), token).unwrap();
+        let mut without_pings = new(1000);
+        without_pings.lines.drain(without_pings.first_link().unwrap());
+        for mut conf in [without_pings, new(LONG_TOKEN)] {
+            for token in [3200, LONG_TOKEN, 1000] {
+                conf.set_token(token);
+                assert_eq!(sorted(&conf), sorted(&new(token)));
+            }
+        }
+        assert!(new(3200).text().contains("knet_ping_timeout: 1600\n    }\n}"));
     }
 
     #[test]

@@ -244,7 +244,7 @@ fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin
             .push((token.path.clone(), format!("{}\n", token.text).into_bytes()));
     }
     if !spec.mode.is_adoption() {
-        let conf = node::corosync_conf()?.with_members(&layout.members, spec.timing.timeouts().totem)?;
+        let conf = node::corosync_conf()?.with_members(&layout.members, spec.timing.timeouts().token)?;
         // Corosync needs a key of 1024 bits.
         files.corosync = Some((conf, secrets::existing_or(corosync::KEY_FILE, random::hex::<128>)?));
     }

@@ -67,7 +67,7 @@ pub(crate) struct SetupOptions {
     /// The initial primary, if several nodes have data
     #[arg(long, value_name = "NODE")]
     data_from: Option<String>,
-    /// How quickly a new cluster declares a server or a node failed; a running cluster keeps its timeouts
+    /// How quickly a new cluster declares a server or a node failed; for a running cluster, use `baton timing`
     #[arg(long, value_name = "PROFILE", default_value = "production")]
     timing: Timing,
     /// An option file with a database administrator's user and password under [client]. Default: the client's login for root
@@ -137,7 +137,7 @@ impl SetupOptions {
         }
         spec.monitoring = self.monitoring.monitoring()?;
         spec.timing = match cluster {
-            Some(context) if context.has_watchdogs() => watchdog_timing(context),
+            Some(context) if context.has_watchdogs() => Timing::of_watchdogs(context),
             _ => self.timing,
         };
         Ok(spec)
@@ -249,7 +249,7 @@ impl AddOptions {
         spec.node_ids = node_ids;
         spec.monitoring = monitoring::current()?;
         if context.has_watchdogs() {
-            (spec.sbd, spec.timing) = (Sbd::AlreadyEnabled, watchdog_timing(context));
+            (spec.sbd, spec.timing) = (Sbd::AlreadyEnabled, Timing::of_watchdogs(context));
         }
         spec.cloud = CloudOptions::default().spec(&spec, Some(context), true)?;
         Ok(spec)
@@ -326,15 +326,6 @@ fn check_topology(spec: &ClusterSpec, cluster: Option<&ClusterContext>) -> Resul
         _ => return Ok(()),
     };
     Err(Error::State(problem.to_owned()))
-}
-
-/// A new node's watchdog must match the time that the others wait for it.
-fn watchdog_timing(context: &ClusterContext) -> Timing {
-    let names = ["stonith-watchdog-timeout", "fencing-watchdog-timeout"];
-    match names.iter().find_map(|name| context.configuration.option(name)) {
-        Some(timeout) if timeout == Timing::Production.watchdog_fencing() => Timing::Production,
-        _ => Timing::Fast,
-    }
 }
 
 /// If any fence device is given, every node needs one; with `baton add`, only a new node.

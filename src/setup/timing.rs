@@ -1,8 +1,9 @@
-//! The timing profiles of a new cluster.
+//! The timing profiles.
 
 use std::time::Duration;
 
 use crate::cluster::corosync;
+use crate::context::ClusterContext;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Timing {
@@ -10,11 +11,14 @@ pub(crate) enum Timing {
     Production,
     /// Detects a hung server or a lost node in about 2 s; for dedicated hardware that never stalls
     Fast,
+    /// Like production, but waits 10 s (two nodes) or 18 s for a silent node instead of 7 s
+    Tolerant,
 }
 
-/// In seconds, except for Corosync's settings.
+/// In seconds, except for the token.
 pub(crate) struct Timeouts {
-    pub(crate) totem: &'static str,
+    /// Corosync's token timeout, in milliseconds.
+    pub(crate) token: u64,
     /// The agent's parameters.
     pub(crate) agent: &'static [(&'static str, &'static str)],
     pub(crate) monitor: u32,
@@ -42,7 +46,7 @@ impl Timing {
     pub(crate) const fn timeouts(self) -> Timeouts {
         match self {
             Timing::Production => Timeouts {
-                totem: corosync::PRODUCTION_TOTEM,
+                token: 3200,
                 agent: &[("hang_timeout", "8s"), ("write_timeout", "10s")],
                 monitor: 30,
                 demote: 60,
@@ -51,7 +55,7 @@ impl Timing {
                 fencing_delay: UNKNOWN_DEVICE_DELAY,
             },
             Timing::Fast => Timeouts {
-                totem: corosync::FAST_TOTEM,
+                token: 1000,
                 agent: &[("hang_timeout", "2s")],
                 monitor: 10,
                 demote: 30,
@@ -59,6 +63,19 @@ impl Timing {
                 watchdog: 5,
                 fencing_delay: SHORTEST_DELAY,
             },
+            Timing::Tolerant => Timeouts {
+                token: corosync::LONG_TOKEN,
+                ..Timing::Production.timeouts()
+            },
+        }
+    }
+
+    /// The profile of a cluster's watchdogs. A new node's must match the time that the others wait for it.
+    pub(crate) fn of_watchdogs(context: &ClusterContext) -> Timing {
+        let names = ["stonith-watchdog-timeout", "fencing-watchdog-timeout"];
+        match names.iter().find_map(|name| context.configuration.option(name)) {
+            Some(timeout) if timeout == Timing::Production.watchdog_fencing() => Timing::Production,
+            _ => Timing::Fast,
         }
     }
 

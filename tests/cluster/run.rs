@@ -169,6 +169,7 @@ impl<'s> Run<'s> {
                 }
                 lab.inject(fault, at(who))?;
             }
+            Step::Stall(who, seconds) => lab.stall(at(who), Duration::from_secs(seconds))?,
             Step::Move(who) => self.order_move(at(who))?,
             Step::Sql(who, words) => self.administer(at(who), &fill(words))?,
             Step::Session(who, words) => {

@@ -26,6 +26,8 @@ pub(crate) enum Step {
     Pause,
     Resume,
     Hit(Who, Fault),
+    /// The whole node stands still for so many seconds, as during a snapshot of a virtual machine.
+    Stall(Who, u64),
     /// The role of the primary is moved, planned.
     Move(Who),
     /// An administrator's statements.
@@ -153,6 +155,7 @@ impl Step {
             Step::Pause => "clients pause".to_owned(),
             Step::Resume => "clients go on".to_owned(),
             Step::Hit(who, fault) => fault.describe(at(who)),
+            Step::Stall(who, seconds) => format!("{} stands still for {seconds} s", at(who)),
             Step::Move(who) => format!("switchover to {}", at(who)),
             Step::Sql(who, _) => format!("an administrator's statements on {}", at(who)),
             Step::Session(who, _) => format!("a session that stays open on {}", at(who)),

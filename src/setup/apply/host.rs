@@ -78,6 +78,8 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Unstandby(node) => pacemaker::standby(node, &["--delete"]),
         Change::StopDatabase(node) => standby::pause_now(&mut pacemaker::context()?, node),
         Change::Resize(nodes) => pacemaker::resize(nodes),
+        Change::SetParameter { resource, name, value } => pacemaker::reload_with(resource, name, value.as_deref()),
+        Change::SetTimeout(operation, seconds) => pacemaker::set_timeout(operation, *seconds),
         Change::DeleteNode(node) => pacemaker::delete_node(node),
         Change::DeleteNodeResources(node) => pacemaker::delete_node_resources(node),
         Change::RemoveManualFencing => pacemaker::remove_manual_fencing(),

@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
+use quick_xml::escape::escape;
+
 use crate::cluster::Tools;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::{self, Object};
@@ -68,6 +70,23 @@ fn set_parameter(resource: &str, options: &[&str], name: &str, value: &str) -> R
         value,
     ];
     run("crm_resource", &[&arguments[..], options].concat()).map(drop)
+}
+
+/// Changes or deletes a reloadable parameter, and waits until the roles are known again.
+pub(super) fn reload_with(resource: &str, name: &str, value: Option<&str>) -> Result<()> {
+    match value {
+        Some(value) => set_parameter(resource, &[], name, value)?,
+        None => drop(run(
+            "crm_resource",
+            &["--resource", resource, "--delete-parameter", name],
+        )?),
+    }
+    ClusterContext::find(Some(resource), PATIENT)?.settle()
+}
+
+pub(super) fn set_timeout(operation: &str, seconds: u32) -> Result<()> {
+    let xml = format!(r#"<op id="{}" timeout="{seconds}s"/>"#, escape(operation));
+    run("cibadmin", &["--modify", "--scope", "resources", "--xml-text", &xml]).map(drop)
 }
 
 pub(super) fn standby(node: &str, how: &[&str]) -> Result<()> {

@@ -91,6 +91,14 @@ pub(crate) enum Change {
     StopDatabase(String),
     /// Adjusts `clone-max`, the fencing delay and manual fencing to these nodes.
     Resize(Vec<String>),
+    /// Sets a parameter of a resource, or deletes it, and waits until Pacemaker has applied that.
+    SetParameter {
+        resource: String,
+        name: String,
+        value: Option<String>,
+    },
+    /// Gives the operation with this ID a timeout in seconds.
+    SetTimeout(String, u32),
     /// Deletes the fence devices and constraints that concern only this node.
     DeleteNodeResources(String),
     DeleteNode(String),
@@ -169,6 +177,10 @@ impl Change {
             Change::DeclareComplete(_) => "let it become writable without its peer".to_owned(),
             Change::CreateAccounts => format!("create the user {REPLICATION_USER}"),
             Change::MakeReadOnly(_) => "set read_only".to_owned(),
+            Change::SetParameter { name, value, .. } => {
+                format!("set {name} to {}", value.as_deref().unwrap_or("its default"))
+            }
+            Change::SetTimeout(operation, seconds) => format!("raise the timeout of {operation} to {seconds}s"),
             _ => return None,
         })
     }
@@ -239,6 +251,8 @@ impl Change {
             | Change::CreateAdmin(..)
             | Change::CreateAccounts
             | Change::DeclareComplete(_)
+            | Change::SetParameter { .. }
+            | Change::SetTimeout(..)
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }

@@ -30,6 +30,7 @@ mod purged;
 mod rebuild;
 mod restart;
 mod status;
+mod timing;
 mod tls;
 mod upgrade;
 mod voter;
@@ -117,6 +118,7 @@ const TOPICS: &[&[Scenario]] = &[
     addresses::SCENARIOS,
     pair::SCENARIOS,
     isolation::SCENARIOS,
+    timing::SCENARIOS,
     voter::SCENARIOS,
     upgrade::SCENARIOS,
     upgrade::WITH_OLD_BUILD,

@@ -100,6 +100,13 @@ impl Lab {
         self.command(&[fault.command(), &node.to_string()]).map(drop)
     }
 
+    /// Suspends the whole node for this long.
+    pub fn stall(&self, node: Node, time: Duration) -> Result<()> {
+        self.command(&["pause", &node.to_string()])?;
+        std::thread::sleep(time);
+        self.command(&["unpause", &node.to_string()]).map(drop)
+    }
+
     /// Saves the logs and the CIB of all nodes. Returns a line that says where.
     pub fn save_logs(&self, test: &str) -> String {
         let logs = format!("target/cluster-logs/{}", test.replace("::", "/"));

@@ -1,0 +1,73 @@
+//! What the default timing profile tolerates, and changing the profile of a running cluster.
+
+use lab::family::{Words, both};
+
+use super::{DEBIAN_12, MARIADB, MYSQL_8_4, Scenario, release, test};
+use crate::script::Expect::{APrimary, Prints, Whole};
+use crate::script::Step::{self, Baton, Cluster, Expect, Shell, Stall};
+use crate::script::Who::{Primary, Replica};
+
+/// The process IDs of the server, and the number of promotions, fencings and lost nodes in the log.
+macro_rules! incidents {
+    () => {
+        "{ pgrep -x 'mariadbd|mysqld'; grep -cE 'promote operation|targeting|state is now lost' /var/log/pacemaker/pacemaker.log; }"
+    };
+}
+const NOTE_INCIDENTS: Step = Shell(Primary, both(concat!(incidents!(), " >/run/incidents")));
+const NO_NEW_INCIDENT: Step = Shell(Primary, both(concat!(incidents!(), " | diff /run/incidents -")));
+
+const TIMEOUTS: &str = "corosync-cmapctl -g runtime.config.totem.token runtime.config.totem.consensus; \
+    crm configure show db; systemctl show --property ExecStartPre corosync";
+const TOLERANT: &[Words] = &[
+    both("token (u32) = 8000"),
+    both("consensus (u32) = 2000"),
+    both("-lt 12"),
+];
+const PRODUCTION: &[Words] = &[
+    both("token (u32) = 3200"),
+    both("consensus (u32) = 3840"),
+    both("-lt 9"),
+    both("hang_timeout=8s"),
+    both("write_timeout=10s"),
+];
+/// Two of the fast profile's values. Its token would not survive a busy test machine.
+const PARTLY_FAST: Step = Cluster(
+    "cibadmin --modify --xml-text '<op id=\"db-monitor-1s\" timeout=\"10s\"/>' && \
+     crm_resource --resource db --delete-parameter write_timeout",
+);
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "nodes-stalled",
+        story: "the primary's node stands still for 5 s, and then a replica's: no failover, and no fencing",
+        runs: &[release(MARIADB, 2), release(MARIADB, 3), release(MYSQL_8_4, 3)],
+        // No stall is tolerated with the fast profile.
+        bound: 60,
+        script: &[
+            NOTE_INCIDENTS,
+            Stall(Primary, 5),
+            Expect(APrimary),
+            Expect(Whole),
+            Stall(Replica, 5),
+            Expect(APrimary),
+            Expect(Whole),
+            NO_NEW_INCIDENT,
+        ],
+    },
+    Scenario {
+        name: "timing-changed",
+        story: "baton timing changes the profile and changes it back: no server restarts, and the primary stays",
+        runs: &[test(MARIADB, 2), release(DEBIAN_12, 2)],
+        bound: 1,
+        script: &[
+            PARTLY_FAST,
+            Expect(Whole),
+            NOTE_INCIDENTS,
+            Baton(Replica, "timing tolerant --yes"),
+            Expect(Prints(Primary, TIMEOUTS, TOLERANT)),
+            Baton(Primary, "timing production --yes"),
+            Expect(Prints(Replica, TIMEOUTS, PRODUCTION)),
+            NO_NEW_INCIDENT,
+        ],
+    },
+];
