@@ -93,12 +93,9 @@ impl Alert {
 
     /// The phases of a promotion, one per line.
     pub(super) fn timeline(&self) -> Vec<String> {
-        let phases = self.promotion.iter().flat_map(|promotion| &promotion.phases);
-        let line = |(millis, phase): &(u64, String)| {
-            let time = seconds(std::time::Duration::from_millis(*millis));
-            format!("{time:>7}  {}", history::describe(phase))
-        };
-        phases.map(line).collect()
+        let steps = self.promotion.iter().flat_map(Promotion::steps);
+        let line = |step: history::Step<'_>| format!("{:>7}  {}", seconds(step.end), history::describe(step.phase));
+        steps.map(line).collect()
     }
 }
 
@@ -112,8 +109,7 @@ pub(super) fn promotion_title(promotion: &Promotion) -> String {
 
 pub(super) fn promotion_details(promotion: &Promotion) -> String {
     let duration = match promotion.downtime() {
-        Some(downtime) if promotion.is_planned() => format!("writes paused for {}", seconds(downtime)),
-        Some(downtime) => format!("writes resumed {} after the failure was detected", seconds(downtime)),
+        Some(downtime) => format!("writes paused for {}", seconds(downtime)),
         None => "unknown, because the new primary's log does not show when writes stopped".to_owned(),
     };
     format!(

@@ -116,6 +116,7 @@ fn each_promotion_is_announced_once_when_its_record_is_final() {
         cause: "n2 was lost or shut down".to_owned(),
         proven,
         phases: vec![(0, first.to_owned()), (4300, "the address was there".to_owned())],
+        detection_ms: 7000,
     };
     let (mut node, mut now) = (Node::default(), snapshot("n1", 0, &[]));
     (now.history, now.recorded_epoch) = (vec![promotion(2, "a node was lost", true)], 2);
@@ -129,7 +130,7 @@ fn each_promotion_is_announced_once_when_its_record_is_final() {
     };
     assert_eq!((lossy.event, lossy.severity), (Event::Failover, Health::Critical));
     assert_eq!(lossy.title, "Failover from n2 to n1: TRANSACTIONS MAY HAVE BEEN LOST");
-    assert!(lossy.details[0].contains("Cause: n2 was lost or shut down. Duration: writes resumed 4.3 s"));
+    assert!(lossy.details[0].contains("Cause: n2 was lost or shut down. Duration: writes paused for 11.3 s"));
     assert_eq!(planned.title, "Switchover from n2 to n1: nothing was lost");
     assert!(node.observe(&now).is_empty());
 }

@@ -1,7 +1,5 @@
 //! `baton history [N]`: the last failovers and switchovers, from any node, also months later.
 
-use std::time::Duration;
-
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
@@ -40,11 +38,11 @@ fn print(promotion: &Promotion) {
     let title = format!("{}  {who}  ", clock::local(&promotion.at));
     let text = output::wrapped(&title, &promotions::outcome(promotion));
     output::say(&text.replacen(&title, &output::paint(Colour::Bold, &title), 1));
-    for (millis, phase) in &promotion.phases {
-        output::say(&format!("  {:>6}  {}", after(*millis), history::describe(phase)));
+    for step in promotion.steps() {
+        output::say(&format!(
+            "  {:>6}  {}",
+            seconds(step.end),
+            history::describe(step.phase)
+        ));
     }
-}
-
-fn after(millis: u64) -> String {
-    seconds(Duration::from_millis(millis))
 }

@@ -22,6 +22,9 @@ const fn rule(words: &'static [&'static str], phase: &'static str, says: &'stati
 pub(crate) const WITHDRAWN: &str = "score withdrawn by ";
 pub(crate) const ASKED: &str = "switchover requested by ";
 pub(crate) const LOST: &str = "a node is lost";
+pub(crate) const HUNG_SERVER: &str = "server hangs";
+pub(crate) const HUNG_DISK: &str = "disk hangs";
+const CONDITION: &str = "Setting baton-{db}-condition[{node}";
 const SERVING: &str = "primary's score set by ";
 const NODE: &str = "{node}";
 
@@ -58,6 +61,8 @@ const RULES: &[Rule] = &[
         "noticed",
         WITHDRAWN,
     ),
+    rule(&[CONDITION, "-> ", r#""kind":"unresponsive""#], HUNG_SERVER, ""),
+    rule(&[CONDITION, "-> ", r#""kind":"disk-stuck""#], HUNG_DISK, ""),
     rule(&["Setting master-{db}[{node}", "-> 900000 | from "], "noticed", ASKED),
     rule(&["Setting master-{db}[{node}", "-> 100000 | from "], "serving", SERVING),
     rule(

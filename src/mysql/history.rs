@@ -8,13 +8,15 @@ use serde::{Deserialize, Serialize};
 use super::state::Epoch;
 use super::stored;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::timeline::{ASKED, LOST, Mark, Reader, WITHDRAWN};
+use crate::cluster::timeline::{ASKED, HUNG_DISK, HUNG_SERVER, LOST, Mark, Reader, WITHDRAWN};
 use crate::sys::clock;
 
 /// How many are kept.
 const KEPT: usize = 20;
 /// Twice the usual timeout of that operation.
 const LONGEST_DEMOTION: Duration = Duration::from_secs(120);
+/// A monitor publishes what is wrong just before it withdraws the promotion score.
+const SAME_MONITOR: Duration = Duration::from_secs(5);
 /// The cause in an epoch whose former primary reported its position.
 const SWITCHOVER: &str = "switchover";
 /// `baton switchover` withdraws a request on which Pacemaker has not acted by then.
@@ -38,6 +40,38 @@ pub(crate) struct Promotion {
     /// The timeline: milliseconds since the failure was detected or the switchover began, and a description.
     #[serde(default)]
     pub(crate) phases: Vec<(u64, String)>,
+    /// Milliseconds from the failure until it was detected: the timeout that expired. 0 for a crash, a switchover, and entries of earlier releases.
+    #[serde(default)]
+    pub(crate) detection_ms: u64,
+}
+
+/// How long each kind of failure goes unnoticed.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Detection {
+    pub(crate) lost_node: Duration,
+    pub(crate) hung_server: Duration,
+    pub(crate) hung_disk: Duration,
+}
+
+impl Detection {
+    /// For the failure of `former` that stopped writes.
+    fn of(self, marks: &[Mark], former: Option<&str>) -> Option<Duration> {
+        let (_, promoted) = last_attempt(marks)?;
+        let start = first_interruption(&marks[..promoted], former)?;
+        let noticed = &marks[start];
+        if Phase::of(noticed, former)? == Phase::NodeLost {
+            return Some(self.lost_node);
+        }
+        let is_cause = |mark: &&Mark| mark.subject.as_deref() == former && noticed.at - mark.at <= SAME_MONITOR;
+        marks[..start]
+            .iter()
+            .filter(is_cause)
+            .find_map(|mark| match mark.phase {
+                HUNG_SERVER => Some(self.hung_server),
+                HUNG_DISK => Some(self.hung_disk),
+                _ => None,
+            })
+    }
 }
 
 /// The part of a promotion that ends with a phase.
@@ -55,14 +89,22 @@ impl Step<'_> {
 
 impl Promotion {
     /// The promotion that opened an epoch. `log` is that of the new primary, and ends soon after the promotion.
-    pub(crate) fn of(epoch: &Epoch, previous: Option<&Promotion>, resource: &str, log: &str) -> Promotion {
+    pub(crate) fn of(
+        epoch: &Epoch,
+        previous: Option<&Promotion>,
+        resource: &str,
+        log: &str,
+        detection: Detection,
+    ) -> Promotion {
         let marks = Reader::new(resource).marks(log, &epoch.node, clock::month());
         let (last_primary, marks) = last_move(&marks);
         // Each promotion that failed half-way opened an epoch of its own, in which no node served.
         let previous =
             previous.filter(|it| it.epoch + 1 < epoch.number && last_primary.is_none_or(|node| node == it.to));
         let former = last_primary.or(previous.map(|it| it.to.as_str()));
-        let mut phases = phases(marks, former.or(epoch.former.as_deref()));
+        let former = former.or(epoch.former.as_deref());
+        let undetected = detection.of(marks, former).unwrap_or_default();
+        let mut phases = phases(marks, former);
         phases.retain(|(_, phase)| epoch.proven || phase != Phase::Proven.stored());
         let mut promotion = Promotion {
             epoch: epoch.number,
@@ -72,6 +114,7 @@ impl Promotion {
             cause: epoch.cause.clone(),
             proven: epoch.proven,
             phases,
+            detection_ms: u64::try_from(undetected.as_millis()).unwrap_or_default(),
         };
         // A crashed server that has restarted in time reports its position, like one that was demoted on purpose.
         if let Some(former) = epoch
@@ -93,14 +136,14 @@ impl Promotion {
     pub(crate) fn downtime(&self) -> Option<Duration> {
         let ((_, first), (millis, _)) = (self.phases.first()?, self.phases.last()?);
         let first = Phase::parse(first)?;
-        (first == Phase::Requested || first.stops_writes()).then(|| Duration::from_millis(*millis))
+        (first == Phase::Requested || first.stops_writes()).then(|| Duration::from_millis(self.detection_ms + millis))
     }
 
-    /// Each phase, with the time since the one before it.
+    /// Each phase, with its beginning and end since writes stopped.
     pub(crate) fn steps(&self) -> Vec<Step<'_>> {
         let (mut steps, mut start) = (Vec::new(), Duration::ZERO);
         for (millis, phase) in &self.phases {
-            let end = Duration::from_millis(*millis).max(start);
+            let end = Duration::from_millis(self.detection_ms + millis).max(start);
             steps.push(Step { phase, start, end });
             start = end;
         }
@@ -290,7 +333,12 @@ pub(crate) fn with(mut kept: Vec<Promotion>, promotion: Promotion) -> Option<Vec
 pub(crate) fn read(configuration: &Configuration, resource: &str) -> Vec<Promotion> {
     let mut kept = stored::history(configuration, resource).unwrap_or_default();
     let epoch = stored::epoch(configuration, resource).unwrap_or_default();
-    let young = epoch.and_then(|epoch| with(kept.clone(), Promotion::of(&epoch, None, resource, "")));
+    let young = epoch.and_then(|epoch| {
+        with(
+            kept.clone(),
+            Promotion::of(&epoch, None, resource, "", Detection::default()),
+        )
+    });
     kept = young.unwrap_or(kept);
     kept
 }

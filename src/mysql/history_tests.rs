@@ -1,6 +1,7 @@
 //! Phases from the log of n2, which takes over from n1.
 
 use super::*;
+use crate::mysql::decide::reason::Reason;
 
 /// Lines as Pacemaker 3.0 and the agents write them.
 const SERVING: &str = "pacemaker-attrd [1] (update_attr_on_host) notice: Setting master-db[n1] in instance_attributes: 50000 -> 100000 | from n1";
@@ -12,6 +13,14 @@ const PROVEN: &str = "baton-mysql(db)[2] info: phase prove: took 3 ms";
 const PROMOTED: &str =
     "pacemaker-controld [3] (log_executor_event) notice: Result of promote operation for db on n2: OK | graph action";
 const ADDRESS: &str = "baton-floating-ip(db-ip)[4] info: start ended with 0 after 9 ms";
+
+const LOST_NODE: &str = "pacemaker-controld [3] (update_peer_state_iter) notice: Node n1 state is now lost | nodeid=1";
+
+const DETECTION: Detection = Detection {
+    lost_node: Duration::from_secs(7),
+    hung_server: Duration::from_secs(8),
+    hung_disk: Duration::from_secs(10),
+};
 
 /// Each line with its second.
 fn log(lines: &[(u64, &str)]) -> String {
@@ -28,7 +37,7 @@ fn epoch_after(former: &str, number: u64, proven: bool) -> Epoch {
 }
 
 fn promotion_in(lines: &[(u64, &str)], proven: bool) -> Promotion {
-    Promotion::of(&epoch_after("n1", 2, proven), None, "db", &log(lines))
+    Promotion::of(&epoch_after("n1", 2, proven), None, "db", &log(lines), DETECTION)
 }
 
 fn phases_in(lines: &[(u64, &str)]) -> Vec<(u64, Phase)> {
@@ -114,7 +123,7 @@ fn a_move_that_took_several_epochs_is_from_the_last_node_that_served() {
         ..promotion_in(&[], true)
     };
     let lines = [(0, SERVING), (10, WITHDRAWN), (18, REPORTED), (19, PROMOTED)];
-    let after = |log: &str| Promotion::of(&epoch_after("n3", 6, true), Some(&previous), "db", log);
+    let after = |log: &str| Promotion::of(&epoch_after("n3", 6, true), Some(&previous), "db", log, DETECTION);
     for promotion in [after(&log(&lines)), after(&log(&lines[1..]))] {
         assert_eq!(promotion.downtime(), Some(Duration::from_secs(9)));
         assert_eq!((promotion.from.as_deref(), promotion.proven), (Some("n1"), true));
@@ -198,13 +207,12 @@ fn a_server_that_restarted_before_the_promotion_had_failed_all_the_same() {
     };
     for (first, cause) in [(WITHDRAWN, "the server of n1 had failed"), (DEMOTING, SWITCHOVER)] {
         let log = log(&[(10, first), (11, REPORTED), (12, PROMOTED)]);
-        assert_eq!(Promotion::of(&epoch, None, "db", &log).cause, cause);
+        assert_eq!(Promotion::of(&epoch, None, "db", &log, DETECTION).cause, cause);
     }
 }
 
 #[test]
 fn an_abandoned_demotion_is_not_the_beginning() {
-    let lost = "pacemaker-controld [3] (update_peer_state_iter) notice: Node n1 state is now lost | nodeid=1";
     let crash = [
         (0, DEMOTING),
         (20, WITHDRAWN),
@@ -212,8 +220,39 @@ fn an_abandoned_demotion_is_not_the_beginning() {
         (22, REPORTED),
         (23, PROMOTED),
     ];
-    let power_cut = [(0, DEMOTING), (600, lost), (602, REPORTED), (603, PROMOTED)];
-    for log in [&crash[..], &power_cut] {
-        assert_eq!(promotion_in(log, true).downtime(), Some(Duration::from_secs(3)));
+    let power_cut = [(0, DEMOTING), (600, LOST_NODE), (602, REPORTED), (603, PROMOTED)];
+    for (log, seconds) in [(&crash[..], 3), (&power_cut, 7 + 3)] {
+        assert_eq!(promotion_in(log, true).downtime(), Some(Duration::from_secs(seconds)));
+    }
+}
+
+#[test]
+fn the_downtime_includes_the_timeout_that_detected_the_failure() {
+    let published = |reason: Reason| {
+        let json = serde_json::to_string(&reason.condition()).unwrap();
+        format!(
+            "pacemaker-attrd [1] notice: Setting baton-db-condition[n1] in instance_attributes: (unset) -> {json} | from n1"
+        )
+    };
+    let hung = published(Reason::NotAnswering(String::new()));
+    let stuck = published(Reason::DiskStuck(String::new()));
+    let full = published(Reason::DiskFull(String::new()));
+    let of_another_node = hung.replace("[n1]", "[n3]");
+    for (cause, seconds) in [
+        ((30, hung.as_str()), 8),
+        ((30, &stuck), 10),
+        ((30, LOST_NODE), 7),
+        ((30, &full), 0),
+        ((30, &of_another_node), 0),
+        ((10, &hung), 0),
+    ] {
+        let promotion = promotion_in(&[cause, (30, WITHDRAWN), (31, REPORTED), (32, PROMOTED)], true);
+        assert_eq!(
+            promotion.downtime(),
+            Some(Duration::from_secs(seconds + 2)),
+            "{cause:?}"
+        );
+        assert_eq!(promotion.steps()[0].duration(), Duration::from_secs(seconds));
+        assert_eq!(promotion.phases[0].0, 0, "stored phases count from the detection");
     }
 }

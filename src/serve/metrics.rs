@@ -149,7 +149,7 @@ impl Metrics {
         if let Some(downtime) = failover.downtime() {
             self.single(
                 "last_failover_duration_seconds",
-                "From the detection of its cause to the first write.",
+                "From its cause to the first write, including detection.",
                 downtime.as_secs_f64(),
             );
         }

@@ -166,8 +166,11 @@ fn node(status: &Summary, row: &Row) -> String {
 fn history(history: &[Promotion]) -> String {
     let shown = Vec::from_iter(history.iter().filter(|it| it.from.is_some()).take(PROMOTIONS));
     // One scale for all, so that a slow failover looks slow.
-    let ends = shown.iter().filter_map(|promotion| promotion.phases.last());
-    let scale = Duration::from_millis(ends.map(|(millis, _)| *millis).max().unwrap_or_default().max(1));
+    let ends = shown
+        .iter()
+        .flat_map(|promotion| promotion.steps())
+        .map(|step| step.end);
+    let scale = ends.fold(Duration::from_millis(1), Duration::max);
     let items: String = shown.iter().map(|it| promotion(it, scale)).collect();
     if items.is_empty() {
         return items;

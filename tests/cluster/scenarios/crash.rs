@@ -4,9 +4,14 @@ use lab::Fault::{Freeze, Kill, PowerOff};
 use lab::family::both;
 
 use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
-use crate::script::Expect::{APrimary, NewPrimary, SessionsHang};
+use crate::script::Expect::{APrimary, NewPrimary, Prints, SessionsHang};
 use crate::script::Step::{Expect, Hit, Measure, Pause, Resume, Session};
 use crate::script::Who::{Primary, Successor};
+
+/// Which timeout the history counts for the last failover, with the default profile or the fast one.
+const DETECTION: &str = r#"baton history 1 --json | sed -nE \
+    -e 's/.*"detection_ms": (8000|10000|2000|5000)$/detected by the agent/p' \
+    -e 's/.*"detection_ms": (7040|2200)$/detected by Corosync/p'"#;
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -33,7 +38,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             release(DEBIAN_12, 2),
         ],
         bound: 8,
-        script: &[Hit(Primary, Freeze), Expect(NewPrimary)],
+        script: &[
+            Hit(Primary, Freeze),
+            Expect(NewPrimary),
+            Expect(Prints(Successor, DETECTION, &[both("detected by the agent")])),
+        ],
     },
     Scenario {
         name: "power-off",
@@ -52,6 +61,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Hit(Primary, PowerOff),
             Expect(SessionsHang),
             Expect(NewPrimary),
+            Expect(Prints(Successor, DETECTION, &[both("detected by Corosync")])),
         ],
     },
     Scenario {

@@ -101,7 +101,7 @@ impl<'a> Inbox<'a> {
         });
         for part in [
             "Cause: the server of n1 had failed",
-            "Duration: writes resumed",
+            "Duration: writes paused",
             "new primary writable",
         ] {
             assert!(words(&mail).contains(part), "{mail}");

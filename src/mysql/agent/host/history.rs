@@ -4,8 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::{Host, unreadable_option};
+use crate::cluster::totem::Totem;
 use crate::error::Result;
-use crate::mysql::history::{Promotion, with};
+use crate::mysql::history::{Detection, Promotion, with};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::state::{Epoch, Role, format};
 use crate::sys::files;
@@ -110,6 +111,16 @@ impl Host<'_> {
     fn promotion(&self, epoch: &Epoch, kept: &[Promotion], log_file: Option<&str>) -> Promotion {
         let attempts = kept.last().map_or(1, |last| epoch.number.saturating_sub(last.epoch));
         let log = log_file.and_then(|path| files::tail(Path::new(path), TAIL * attempts.clamp(1, 16)).ok());
-        Promotion::of(epoch, kept.last(), self.instance(), &log.unwrap_or_default())
+        let totem = self
+            .cluster
+            .as_ref()
+            .filter(|_| log.is_some())
+            .and_then(|cluster| cluster.totem().ok());
+        let detection = Detection {
+            lost_node: totem.map(Totem::longest_detection).unwrap_or_default(),
+            hung_server: self.config.hang_timeout,
+            hung_disk: self.config.write_timeout,
+        };
+        Promotion::of(epoch, kept.last(), self.instance(), &log.unwrap_or_default(), detection)
     }
 }
