@@ -189,10 +189,11 @@ reports the address as not running.
 <parameter name="reset_connections" required="0" reloadable="1">
 <longdesc lang="en">
 If true, stop resets the TCP connections to the address, so that clients fail immediately and can reconnect to the next
-node. If false, clients wait for their own timeouts. Requires a kernel with CONFIG_INET_DIAG_DESTROY. Listening sockets
-are not affected. The values "kernel" and "packets" are accepted and mean true.
+node. This requires a kernel with CONFIG_INET_DIAG_DESTROY. Listening sockets are not affected. The recurring monitor
+also shares the list of connections with the other nodes, so that the next one can reset them with tickle ACKs if this
+node dies. If false, clients wait for their own timeouts. The values "kernel" and "packets" are accepted and mean true.
 </longdesc>
-<shortdesc lang="en">Reset client connections on stop</shortdesc>
+<shortdesc lang="en">Reset client connections when the address moves</shortdesc>
 <content type="string" default="true" />
 </parameter>
 

@@ -57,6 +57,15 @@ impl Cluster {
         self.write(name, Some(value), &options)
     }
 
+    /// Sets a private attribute of each other member. Unlike this node's own, it outlives this node.
+    pub(crate) fn set_private_of_others(&self, name: &str, value: &str) -> Result<()> {
+        let members = self.tool("crm_node", &["--partition"]).output(self.limit())?;
+        for node in members.split_whitespace().filter(|node| *node != self.node) {
+            self.write(name, Some(value), &["-p", "-N", node])?;
+        }
+        Ok(())
+    }
+
     pub(crate) fn delete_private(&self, name: &str) -> Result<()> {
         self.write(name, None, &["-p"])
     }

@@ -1,12 +1,13 @@
 //! ocf:baton:floating-ip: the address that clients use, on the local network or routed by a cloud.
 //!
-//! Talks to the kernel directly (netlink, packet sockets). The only program that it starts is this binary once more: the
-//! announcer, which works on after start. Whether the address is here is read from the kernel, where a tag (IFA_PROTO) marks
+//! Talks to the kernel directly (netlink, packet sockets). It starts only Pacemaker's tools, for [`clients`], and this binary
+//! once more: the announcer, which works on after start. Whether the address is here is read from the kernel, where a tag (IFA_PROTO) marks
 //! the addresses that this agent added. For a cloud whose machines do not have the address itself, a file under
 //! /run/baton says that it was started.
 
 mod addresses;
 mod announce;
+mod clients;
 mod config;
 mod connections;
 mod decide;
@@ -24,6 +25,7 @@ mod start;
 mod state;
 mod stop;
 mod sysctl;
+mod tickle;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::process::ExitCode;
@@ -136,6 +138,7 @@ fn start(context: &Context) -> Result<Outcome> {
         checked(context, Strictness::WithoutReloadable)
     })?;
     locate(context)?;
+    clients::forget(config.ip);
     match (provider::open(&config)?, &config.cloud) {
         (Some(provider), Some(settings)) => routed::start(context, &config, &provider, settings),
         _ => start::start(context, &config),
@@ -171,6 +174,9 @@ fn monitor(context: &Context) -> Result<Outcome> {
     let copies = monitor::copies(ip)?;
     if copies.is_empty() && !routed::marked(ip)? {
         return Ok(Outcome::plain(OcfCode::NotRunning));
+    }
+    if !context.probe && !copies.is_empty() && config::reset(context.parameters(Strictness::RefuseAll)) {
+        clients::track(context, ip);
     }
     let look = |config: &Config| match &config.cloud {
         Some(settings) => routed::monitor(context, config, &copies, settings),

@@ -3,11 +3,13 @@
 //! Destroyed are the connections from and to one address, whose peers get a reset, and attempts of one process to connect to a host
 //! that does not answer.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::net::IpAddr;
 
 use netlink_packet_core::{NetlinkDeserializable, NetlinkHeader, NetlinkSerializable};
 use nix::sys::socket::SockProtocol;
+use serde::{Deserialize, Serialize};
 
 use super::netlink::Netlink;
 use super::process::Process;
@@ -24,7 +26,8 @@ const FAMILIES: [u8; 2] = [libc::AF_INET as u8, libc::AF_INET6 as u8];
 const ID_LEN: usize = 48;
 /// The position of the inode in an answer: `idiag_inode` of `struct inet_diag_msg`.
 const INODE: usize = 68;
-/// The positions of the peer's port, the local address and the peer's address in the id of a socket.
+/// The positions of the ports and addresses in the id of a socket.
+const ID_PORT: usize = 0;
 const ID_PEER_PORT: usize = 2;
 const ID_SOURCE: usize = 4;
 const ID_PEER: usize = 20;
@@ -72,6 +75,29 @@ struct Socket {
     state: u8,
     id: [u8; ID_LEN],
     inode: u32,
+}
+
+/// A connection to an address of this node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Client {
+    pub(crate) server_port: u16,
+    pub(crate) ip: IpAddr,
+    pub(crate) port: u16,
+}
+
+/// The connections to the address, except those that also come from it.
+pub(crate) fn clients(ip: IpAddr) -> Result<BTreeSet<Client>> {
+    let (mut netlink, mut clients) = (open()?, BTreeSet::new());
+    for family in families(ip) {
+        let sockets = list(&mut netlink, with_address(*family, COMPARE_SOURCE, ip))?;
+        clients.extend(
+            sockets
+                .iter()
+                .filter_map(Socket::client)
+                .filter(|client| client.ip != ip),
+        );
+    }
+    Ok(clients)
 }
 
 /// Destroys every connection of the address; returns how many. A connection that has ended meanwhile is no error.
@@ -142,7 +168,7 @@ impl Attempts {
         for family in FAMILIES {
             found.extend(list(&mut self.netlink, request(family, 1 << SYN_SENT, &[0; ID_LEN]))?);
         }
-        found.retain(|socket| socket.peer_port() == Some(self.port));
+        found.retain(|socket| socket.port(ID_PEER_PORT) == Some(self.port));
         if !found.is_empty() {
             let own = self.process.sockets();
             found.retain(|socket| own.contains(&socket.inode));
@@ -203,10 +229,16 @@ impl Socket {
         })
     }
 
-    fn peer_port(&self) -> Option<u16> {
-        Some(u16::from_be_bytes(
-            self.id.get(ID_PEER_PORT..ID_PEER_PORT + 2)?.try_into().ok()?,
-        ))
+    fn port(&self, at: usize) -> Option<u16> {
+        Some(u16::from_be_bytes(self.id.get(at..at + 2)?.try_into().ok()?))
+    }
+
+    fn client(&self) -> Option<Client> {
+        Some(Client {
+            server_port: self.port(ID_PORT)?,
+            ip: self.address(ID_PEER)?,
+            port: self.port(ID_PEER_PORT)?,
+        })
     }
 }
 
@@ -294,6 +326,6 @@ mod tests {
     fn the_peers_port_is_not_the_own_one() {
         let mut bytes = answer(libc::AF_INET, 1, &[10, 0, 0, 100]);
         bytes[4..8].copy_from_slice(&[0x0c, 0xea, 0x9c, 0x40]);
-        assert_eq!(Socket::parse(&bytes).unwrap().peer_port(), Some(40000));
+        assert_eq!(Socket::parse(&bytes).unwrap().port(ID_PEER_PORT), Some(40000));
     }
 }

@@ -49,6 +49,12 @@ impl Run<'_> {
             }
             Expect::Silence(millis) => self.silent(Duration::from_millis(millis)),
             Expect::SessionsHang => self.sessions.require_no_packet(),
+            Expect::SessionsReset => {
+                let what = expect.describe(&self.cast);
+                self.fixture
+                    .screen
+                    .wait(&what, PATIENCE, || self.sessions.require_reset())
+            }
             Expect::CaughtUp(who) => self.catches_up(expect, self.cast.node(who)),
             Expect::Answers(who, question, answer) => self.answers(expect, self.cast.node(who), question, answer),
             Expect::Prints(who, command, words) => self.prints(expect, self.cast.node(who), command, words),

@@ -15,9 +15,15 @@ END
 pub(crate) const REMOVE: &str = r#"cibadmin --delete-all --force --xpath '//constraints/*[starts-with(@id, "db-ip6-")]' &&
     cibadmin --delete --xpath '//primitive[@id="db-ip6"]'"#;
 
+pub(crate) const RESOURCE: &str = "db-ip6";
+
+pub(crate) fn address(lab: &Lab) -> String {
+    format!("{}100", lab.network6())
+}
+
 /// Brings the address to the primary; returns it.
 pub(crate) fn bring(lab: &Lab) -> Result<String> {
-    let address = format!("{}100", lab.network6());
+    let address = address(lab);
     lab.exec_anywhere(&["sh", "-ec", BRING, "sh", &address])?;
     Ok(address)
 }

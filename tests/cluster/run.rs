@@ -176,6 +176,7 @@ impl<'s> Run<'s> {
                 let (node, statements) = (at(who), fill(words));
                 self.sessions.open(lab, node, &statements)?;
             }
+            Step::SessionsKnownTo(who) => self.open_known_sessions(at(who))?,
             Step::Busy(who, words) => sessions::busy(screen, lab, at(who), words.of(lab.family()))?,
             Step::Crowd(who) => {
                 let node = at(who);
@@ -219,6 +220,20 @@ impl<'s> Run<'s> {
             }
             Step::CleanUp => self.until = Some(Instant::now()),
             Step::Expect(expect) => self.expect(expect)?,
+        }
+        Ok(())
+    }
+
+    fn open_known_sessions(&mut self, node: Node) -> Result<()> {
+        let (lab, screen) = (self.fixture.lab, self.fixture.screen);
+        let mut addresses = vec![("db-ip", lab.vip())];
+        addresses.extend(self.over_ipv6.map(|_| (ipv6::RESOURCE, ipv6::address(lab))));
+        for (resource, address) in addresses {
+            let port = self.sessions.open_at_vip(&address)?;
+            let listed = format!("attrd_updater --query --name baton-{resource}-clients | grep -w {port}");
+            screen.wait("waiting until the session is listed", STATEMENTS, || {
+                lab.shell(node, &listed)
+            })?;
         }
         Ok(())
     }

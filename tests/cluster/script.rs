@@ -34,6 +34,8 @@ pub(crate) enum Step {
     Sql(Who, Words),
     /// The same, in a session that stays open.
     Session(Who, Words),
+    /// An idle session at the virtual IP, and at the IPv6 one if there is one. Waits until this node has heard of them.
+    SessionsKnownTo(Who),
     /// A session that stays busy with one statement for long.
     Busy(Who, Words),
     /// Idle clients, until the server takes no more, not even the one administrator for whom it keeps a connection.
@@ -88,6 +90,8 @@ pub(crate) enum Expect {
     Silence(u64),
     /// The open sessions have not been told that their server is gone.
     SessionsHang,
+    /// The sessions at a virtual IP have been reset, although they sent nothing.
+    SessionsReset,
     /// A node has executed all that the primary has by now.
     CaughtUp(Who),
     /// A question to a node's server is answered by this, at last.
@@ -159,6 +163,7 @@ impl Step {
             Step::Move(who) => format!("switchover to {}", at(who)),
             Step::Sql(who, _) => format!("an administrator's statements on {}", at(who)),
             Step::Session(who, _) => format!("a session that stays open on {}", at(who)),
+            Step::SessionsKnownTo(_) => "an idle session at the virtual IP".to_owned(),
             Step::Busy(who, _) => format!("a statement that takes long on {}", at(who)),
             Step::Crowd(who) => format!("more clients than {} takes", at(who)),
             Step::Leave => "all sessions end".to_owned(),
@@ -194,6 +199,7 @@ impl Expect {
             }
             Expect::Silence(_) => "no client is told that it has written".to_owned(),
             Expect::SessionsHang => "an idle client has noticed nothing".to_owned(),
+            Expect::SessionsReset => "waiting until the idle client is reset".to_owned(),
             Expect::CaughtUp(who) => format!("waiting until {} has caught up", cast.node(who)),
             Expect::Answers(who, _, answer) => format!("waiting for {} to answer {answer}", cast.node(who)),
             Expect::Prints(who, command, _) => format!("waiting for what `{command}` prints on {}", cast.node(who)),

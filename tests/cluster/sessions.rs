@@ -6,7 +6,7 @@ use std::time::Duration;
 use mysql::prelude::Queryable;
 use mysql::{Conn, Error};
 use nix::errno::Errno;
-use nix::sys::socket::{MsgFlags, recv};
+use nix::sys::socket::{MsgFlags, SockaddrStorage, getsockname, recv};
 
 use lab::screen::Screen;
 use lab::sql::{self, Account, Endpoint};
@@ -24,6 +24,7 @@ const MANY: usize = 1000;
 #[derive(Default)]
 pub(crate) struct Sessions {
     open: Vec<Conn>,
+    at_vip: Vec<Conn>,
 }
 
 impl Sessions {
@@ -35,19 +36,31 @@ impl Sessions {
         Ok(())
     }
 
+    /// Opens an idle one, and returns the client's port.
+    pub(crate) fn open_at_vip(&mut self, address: &str) -> Result<u16> {
+        let connection = Endpoint::at(address).connect(Account::App, scaled(LIMIT));
+        let connection = connection.map_err(|error| format!("{address}: {error}"))?;
+        let own: SockaddrStorage = getsockname(connection.as_raw_fd()).map_err(|error| error.to_string())?;
+        let port = own.as_sockaddr_in().map(|own| own.port());
+        self.at_vip.push(connection);
+        port.or(own.as_sockaddr_in6().map(|own| own.port()))
+            .ok_or_else(|| format!("{own} has no port"))
+    }
+
     /// Fails if a session has received anything since its last answer, such as the end of its connection.
     pub(crate) fn require_no_packet(&self) -> Result<()> {
-        for session in &self.open {
-            match recv(
-                session.as_raw_fd(),
-                &mut [0],
-                MsgFlags::MSG_PEEK | MsgFlags::MSG_DONTWAIT,
-            ) {
-                Err(Errno::EAGAIN) => {}
-                other => return Err(format!("an idle session was notified: {other:?}")),
-            }
+        match self.at_vip.iter().map(peek).find(|news| *news != Err(Errno::EAGAIN)) {
+            Some(news) => Err(format!("an idle session was notified: {news:?}")),
+            None => Ok(()),
         }
-        Ok(())
+    }
+
+    pub(crate) fn require_reset(&mut self) -> Result<()> {
+        self.at_vip.retain(|session| peek(session) != Err(Errno::ECONNRESET));
+        match self.at_vip.len() {
+            0 => Ok(()),
+            left => Err(format!("{left} sessions have had no reset")),
+        }
     }
 
     pub(crate) fn leave_one(&mut self) {
@@ -96,4 +109,12 @@ pub(crate) fn busy(screen: &Screen, lab: &Lab, node: Node, statement: &'static s
 fn connect(lab: &Lab, node: Node, limit: Duration) -> Result<Conn> {
     let connection = Endpoint::at(&lab.address(node)).connect(Account::Administrator, scaled(limit));
     connection.map_err(|error| format!("{node}: {error}"))
+}
+
+fn peek(session: &Conn) -> nix::Result<usize> {
+    recv(
+        session.as_raw_fd(),
+        &mut [0],
+        MsgFlags::MSG_PEEK | MsgFlags::MSG_DONTWAIT,
+    )
 }

@@ -4,9 +4,9 @@ use lab::Fault::{Kill, PowerOff};
 
 use super::{MARIADB, Scenario, release};
 use crate::ipv6::REMOVE;
-use crate::script::Expect::NewPrimary;
-use crate::script::Step::{CleanUp, Cluster, Expect, Hit, Measure, OverIpv6, Write};
-use crate::script::Who::Primary;
+use crate::script::Expect::{NewPrimary, SessionsReset};
+use crate::script::Step::{CleanUp, Cluster, Expect, Hit, Measure, OverIpv6, SessionsKnownTo, Write};
+use crate::script::Who::{Primary, Replica};
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -32,10 +32,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         bound: 12,
         script: &[
             OverIpv6,
-            Write(2),
+            SessionsKnownTo(Replica),
             Measure,
             Hit(Primary, PowerOff),
             Expect(NewPrimary),
+            Expect(SessionsReset),
             Write(1),
             CleanUp,
             Cluster(REMOVE),

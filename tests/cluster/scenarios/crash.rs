@@ -4,9 +4,9 @@ use lab::Fault::{Freeze, Kill, PowerOff};
 use lab::family::both;
 
 use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
-use crate::script::Expect::{APrimary, NewPrimary, Prints, SessionsHang};
-use crate::script::Step::{Expect, Hit, Measure, Pause, Resume, Session};
-use crate::script::Who::{Primary, Successor};
+use crate::script::Expect::{APrimary, NewPrimary, Prints, SessionsHang, SessionsReset};
+use crate::script::Step::{Expect, Hit, Measure, Pause, Resume, SessionsKnownTo};
+use crate::script::Who::{Primary, Replica, Successor};
 
 /// Which timeout the history counts for the last failover, with the default profile or the fast one.
 const DETECTION: &str = r#"baton history 1 --json | sed -nE \
@@ -57,10 +57,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
         bound: 12,
         script: &[
-            Session(Primary, both("DO 1")),
+            SessionsKnownTo(Replica),
             Hit(Primary, PowerOff),
             Expect(SessionsHang),
             Expect(NewPrimary),
+            Expect(SessionsReset),
             Expect(Prints(Successor, DETECTION, &[both("detected by Corosync")])),
         ],
     },
