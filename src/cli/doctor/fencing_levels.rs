@@ -1,8 +1,10 @@
 //! The fencing levels, and the connectivity check that is the first of them.
 
+use super::Seen;
 use super::finding::Finding;
-use crate::cluster::configuration::Configuration;
+use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::fencing;
+use crate::health::problems::Problem;
 use crate::sys::ping;
 
 const EDIT_LEVELS: &str = "crm configure edit type:fencing_topology";
@@ -42,4 +44,45 @@ pub(super) fn silent_reference(cib: &Configuration) -> Option<Finding> {
     Some(Finding::degraded(text).next(format!(
         "crm_resource --resource {id} --set-parameter ip --parameter-value ADDRESS"
     )))
+}
+
+/// Faults that the fencing configuration does not cover. An administrator may have accepted them, so they are no findings.
+pub(super) fn advice(seen: &Seen<'_>) -> Vec<Problem> {
+    let context = seen.context;
+    let cib = &context.configuration;
+    let Some(fencing) = seen.fencing.as_ref().filter(|_| !context.has_watchdogs()) else {
+        return Vec::new();
+    };
+    let mut resources = cib.resources();
+    resources.retain(|resource| resource.is_fence_device() && is_own_hardware(resource));
+    let mut advice = Vec::new();
+    let mut without_fallback = Vec::new();
+    for (node, devices) in &fencing.devices {
+        if let [only] = &devices[..]
+            && resources.iter().any(|resource| resource.id == *only)
+        {
+            without_fallback.push(node.as_str());
+        }
+    }
+    if !without_fallback.is_empty() {
+        let text = format!(
+            "there is only one fence device for {}. If it fails together with its node, as a BMC does in a power cut, writes \
+             stop until you run `baton confirm-off`. Add a second device, such as a PDU: see docs/fencing.md",
+            without_fallback.join(", ")
+        );
+        advice.push(Problem::everywhere(text, None));
+    }
+    let is_pair = context.votes.is_some_and(|votes| votes.two_node);
+    if is_pair && !resources.is_empty() && fencing::connectivity_check(cib).is_none() {
+        let text = "there is no connectivity check, so a primary that loses its network can power off the healthy replica. \
+                    Rerun `baton setup` with `--connectivity-check gateway`, or see docs/fencing.md";
+        advice.push(Problem::everywhere(text, None));
+    }
+    advice
+}
+
+/// Neither an administrator nor a cloud's API fails together with a node, and an isolated node reaches neither.
+fn is_own_hardware(device: &Resource) -> bool {
+    let backend = device.parameters.get("backend").map_or("", String::as_str);
+    backend != "manual" && !crate::cloud::NAMES.contains(&backend)
 }

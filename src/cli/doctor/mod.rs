@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::context::ClusterContext;
 use crate::error::Result;
+use crate::health::problems::Problem;
 use crate::health::{Health, summary};
 use crate::mysql::admin::inspect;
 use crate::mysql::admin::overview::Overview;
@@ -76,6 +77,9 @@ pub(super) struct Diagnosis {
     findings: Vec<Finding>,
     /// Nodes that could not be reached for their local checks.
     unseen: Vec<String>,
+    /// Faults that the configuration does not cover; they do not affect the state.
+    #[serde(default)]
+    advice: Vec<Problem>,
 }
 
 pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options) -> Result<Health> {
@@ -106,7 +110,7 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
             .chain(fencing_levels::silent_reference(&context.configuration))
             .map(|finding| finding.on(&context.own_name)),
     );
-    let mut unseen = Vec::new();
+    let (mut unseen, mut advice) = (Vec::new(), Vec::new());
     if !only_here {
         let (others, overview, fencing) = std::thread::scope(|scope| {
             let others = scope
@@ -131,6 +135,7 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
             fencing.remember_tests(context);
         }
         findings.extend(CHECKS.iter().flat_map(|check| check(&seen)));
+        advice = fencing_levels::advice(&seen);
         let current = seen.overview.map(|overview| current(context, overview));
         for finding in current.unwrap_or_default() {
             if !findings.iter().any(|known| known.is_about(&finding.trouble)) {
@@ -143,6 +148,7 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
         state: findings.first().map_or(Health::Fine, |worst| worst.severity),
         findings,
         unseen,
+        advice,
     }
 }
 
@@ -222,6 +228,10 @@ fn print(diagnosis: &Diagnosis) {
     }
     if diagnosis.findings.iter().any(|finding| finding.fix.is_some()) {
         output::say("\nTo apply the fixes that are safe at any time: baton doctor --fix");
+    }
+    if !diagnosis.advice.is_empty() {
+        output::say("\nAdvice:");
+        diagnosis.advice.iter().for_each(Problem::print);
     }
     if !diagnosis.unseen.is_empty() {
         let nodes = diagnosis.unseen.join(" and ");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::fencing::{Attempt, Fencing};
 use super::finding::Finding;
-use super::{Seen, address, fencing, quorum, resource};
+use super::{Seen, address, fencing, fencing_levels, quorum, resource};
 use crate::cluster::Tools;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::status::{Instance, Status};
@@ -119,6 +119,41 @@ fn finds(found: &[Finding], words: &str, next: &str) {
 #[test]
 fn the_example_has_no_mistake() {
     assert_eq!(examine(HEALTHY, THREE, proven()), []);
+}
+
+#[test]
+fn a_missing_fallback_device_and_a_missing_connectivity_check_get_advice() {
+    let advice = |cib: &str, two_node, fencing| {
+        let seen = Seen {
+            context: &context(cib, Votes { two_node, ..THREE }),
+            overview: None,
+            fencing: Some(fencing),
+        };
+        Vec::from_iter(fencing_levels::advice(&seen).into_iter().map(|it| it.problem)).join("\n")
+    };
+    let mut with_pdu = proven();
+    with_pdu.devices[0].1.push("pdu".to_owned());
+    let three = advice(HEALTHY, false, with_pdu);
+    assert!(three.contains("one fence device for n2, n3.") && !three.contains("connectivity"));
+    assert!(advice(HEALTHY, true, proven()).contains("--connectivity-check gateway"));
+    let device = |id: &str, backend: &str| {
+        format!(
+            r#"<primitive id="{id}" class="stonith" type="fence_baton"><instance_attributes>
+            <nvpair name="backend" value="{backend}"/></instance_attributes></primitive>"#
+        )
+    };
+    let checked = HEALTHY.replace(
+        "<resources>",
+        &format!("<resources>{}", device("check", "connectivity")),
+    );
+    assert!(!advice(&checked, true, proven()).contains("connectivity"));
+    for backend in ["manual", "aws"] {
+        let plain = r#"<primitive id="fence" class="stonith" type="fence_baton"/>"#;
+        assert_eq!(
+            advice(&HEALTHY.replace(plain, &device("fence", backend)), true, proven()),
+            ""
+        );
+    }
 }
 
 /// What is right in the example, what stands there in its place, and what the finding and its cure contain.

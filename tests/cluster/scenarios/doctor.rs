@@ -68,7 +68,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Prints(
                 Primary,
                 "baton doctor",
-                &[both("No problems found."), both("exit status 0")],
+                &[
+                    both("No problems found."),
+                    both("only one fence device"),
+                    both("exit status 0"),
+                ],
             )),
             Expect(Verdict(&[r#""notices":[]"#])),
             Cluster("crm_attribute --name baton-fencing-tested-fence --query"),
