@@ -72,7 +72,9 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	BENCH=1 cargo nextest run --release --no-capture --run-ignored all --tests --filterset '$(TIMED)'
 	tests/rebuild-speed
 	tests/bench/dual-primary
-	failed=0; for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
+	failed=0; for flavour in trixie mysql-8.4; do for size in 2 3; do \
+	LAB_FLAVOUR=$$flavour LAB_SIZE=$$size cargo test --quiet --test cluster -- bench --timing default || failed=1; done; done; \
+	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
 	tests/bench/run && exit $$failed
 
 soak: ## inject FAULTS=n random faults and as many admin commands (SEED=s repeats a run); keeps the lab if a guarantee is violated

@@ -1,4 +1,4 @@
-//! The time bounds of the scenarios, which no test asserts. They hold for `--timing fast` on an otherwise idle machine.
+//! The time bounds of the scenarios, which no test asserts. They hold on an otherwise idle machine.
 
 use std::time::Duration;
 
@@ -8,6 +8,21 @@ use lab::{Lab, Result};
 use crate::fixture::{Fixture, Timing};
 use crate::options::Options;
 use crate::report::{Report, median, millis};
+use crate::scenarios::{self, Scenario};
+
+/// The targets with the default profile: the scenario, the number of nodes, and the clients' longest pause in milliseconds.
+const TARGETS: [(&str, u8, u64); 10] = [
+    ("power-off", 2, 13_000),
+    ("pair-primary-isolated", 2, 13_000),
+    ("pair-replica-powered-off", 2, 11_000),
+    ("only-replica-frozen", 2, 3_000),
+    ("replication-port-blocked", 2, 3_000),
+    ("nodes-stalled", 2, 8_000),
+    ("power-off", 3, 11_000),
+    ("primary-cut", 3, 11_000),
+    ("replica-powered-off", 3, 1_000),
+    ("nodes-stalled", 3, 8_000),
+];
 
 pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> bool {
     measure(screen, lab, options).unwrap_or_else(|problem| {
@@ -16,10 +31,33 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> bool {
     })
 }
 
+/// The scenarios to run, each with its bound.
+fn bounds(lab: &Lab, options: &Options) -> Result<Vec<(&'static Scenario, Duration)>> {
+    if options.timing == Timing::Fast {
+        let suitable = options
+            .scenarios(lab)
+            .into_iter()
+            .filter(|it| !it.needs_default_timing());
+        return Ok(suitable.map(|scenario| (scenario, scenario.bound())).collect());
+    }
+    let mut bounds = Vec::new();
+    for (name, nodes, millis) in TARGETS {
+        let is_wanted = options.named.is_empty() || options.named.iter().any(|it| it.name == name);
+        if nodes == lab.shape().nodes && is_wanted {
+            bounds.push((scenarios::named(name)?, Duration::from_millis(millis)));
+        }
+    }
+    Ok(bounds)
+}
+
 fn measure(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
-    let mut fixture = Fixture::set_up(screen, lab, Timing::Fast)?;
+    let bounds = bounds(lab, options)?;
+    if bounds.is_empty() {
+        return Err("none of these scenarios has a bound with this --timing and LAB_SIZE".to_owned());
+    }
+    let mut fixture = Fixture::set_up(screen, lab, options.timing)?;
     let mut all_hold = true;
-    for scenario in options.scenarios(lab) {
+    for (scenario, bound) in bounds {
         let mut reports: Vec<Report> = Vec::new();
         for _ in 0..options.repeat {
             let report = fixture.run(scenario)?;
@@ -29,7 +67,7 @@ fn measure(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
             reports.push(report);
         }
         let gaps = reports.iter().filter_map(|report| report.gap).collect();
-        all_hold &= judge(screen, &format!("{}: pause", scenario.name), gaps, scenario.bound());
+        all_hold &= judge(screen, &format!("{}: pause", scenario.name), gaps, bound);
         for (index, timed) in reports[0].timed.iter().enumerate() {
             let times = reports.iter().map(|report| report.timed[index].took).collect();
             all_hold &= judge(

@@ -33,7 +33,7 @@ const NO_DNS: &str = "printf '[mysqld]\\nskip_name_resolve\\n' >/etc/mysql/conf.
 const LAST_WRITER: &str = "SELECT COALESCE(MAX(writer), 0) FROM app.writes WHERE writer < 4000000000";
 
 /// The profiles of `baton setup --timing`.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Timing {
     Default,
     Fast,

@@ -3,6 +3,7 @@
 use clap::Parser;
 use lab::Lab;
 
+use crate::fixture::Timing;
 use crate::scenarios::{self, Scenario};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -32,6 +33,9 @@ pub(crate) struct Options {
     /// For bench: the runs of each scenario, of which the median counts
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     pub(crate) repeat: u8,
+    /// For bench: the timing profile
+    #[arg(long, default_value = "fast")]
+    pub(crate) timing: Timing,
     /// For soak: the number of scenarios, and of commands
     #[arg(long, default_value_t = 100)]
     pub(crate) faults: usize,

@@ -83,6 +83,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
+        name: "replica-powered-off",
+        story: "one of two replicas loses power: the other one acknowledges",
+        runs: &[release(MARIADB, 3)],
+        bound: 1,
+        script: &[Hit(Replica, PowerOff), Expect(NoFailover(10)), Expect(APrimary)],
+    },
+    Scenario {
         // Until Corosync has formed a new membership, the others might follow another primary: this one must not go on alone.
         name: "last-replica-lost",
         story: "the last replica loses power: commits wait until Corosync has noticed, then the primary goes on alone",

@@ -83,6 +83,10 @@ impl Scenario {
         Duration::from_secs(self.bound)
     }
 
+    pub(crate) fn needs_default_timing(&self) -> bool {
+        timing::SCENARIOS.iter().any(|scenario| scenario.name == self.name)
+    }
+
     /// Whether it is tested on so many nodes, with this family of servers.
     pub(crate) fn suits(&self, lab: Shape) -> bool {
         let is_alike = |shape: &Shape| shape.nodes == lab.nodes && shape.flavour.family() == lab.flavour.family();

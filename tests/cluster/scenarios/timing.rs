@@ -41,8 +41,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         name: "nodes-stalled",
         story: "the primary's node stands still for 5 s, and then a replica's: no failover, and no fencing",
         runs: &[release(MARIADB, 2), release(MARIADB, 3), release(MYSQL_8_4, 3)],
-        // No stall is tolerated with the fast profile.
-        bound: 60,
+        bound: 8,
         script: &[
             NOTE_INCIDENTS,
             Stall(Primary, 5),
