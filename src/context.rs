@@ -36,6 +36,11 @@ pub(crate) fn has_changed() -> bool {
     CHANGED.load(Ordering::Relaxed)
 }
 
+/// Before a change that [`ClusterContext::change`] does not make, such as one on another node.
+pub(crate) fn note_change() {
+    CHANGED.store(true, Ordering::Relaxed);
+}
+
 pub(crate) struct ClusterContext {
     pub(crate) tools: Tools,
     /// This node's name in the cluster.
@@ -233,7 +238,7 @@ impl ClusterContext {
     /// # Errors
     /// When it fails.
     pub(crate) fn change(&self, tool: &str, arguments: &[&str]) -> Result<()> {
-        CHANGED.store(true, Ordering::Relaxed);
+        note_change();
         self.tools
             .command(tool, arguments)
             .output(Deadline::after(CALL))

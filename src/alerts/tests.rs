@@ -116,7 +116,7 @@ fn each_promotion_is_announced_once_when_its_record_is_final() {
         cause: "n2 was lost or shut down".to_owned(),
         proven,
         phases: vec![(0, first.to_owned()), (4300, "the address was there".to_owned())],
-        detection_ms: 7000,
+        before_phases_ms: 7000,
     };
     let (mut node, mut now) = (Node::default(), snapshot("n1", 0, &[]));
     (now.history, now.recorded_epoch) = (vec![promotion(2, "a node was lost", true)], 2);

@@ -192,6 +192,9 @@ enum Command {
     /// Move the primary role away while this node shuts down
     #[command(hide = true)]
     Handover,
+    /// Do the primary's part of a switchover to this node
+    #[command(hide = true)]
+    Drain { to: String },
     /// Keep the health snapshot current, and send alerts (baton-observer.service)
     #[command(hide = true)]
     Observe {
@@ -288,6 +291,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Rebuild(options) => rebuild::run(&mut context()?, options),
         Command::AcceptLoss { lost } => loss::accept(&mut context()?, lost.as_deref()),
         Command::ConfirmOff { node, consent } => loss::confirm_off(&mut context()?, node, consent.yes),
+        Command::Drain { to } => switchover::drain::serve(&mut context()?, to),
         Command::Handover => standby::handover(limit),
     }
 }

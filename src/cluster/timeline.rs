@@ -24,6 +24,7 @@ pub(crate) const ASKED: &str = "switchover requested by ";
 pub(crate) const LOST: &str = "a node is lost";
 pub(crate) const HUNG_SERVER: &str = "server hangs";
 pub(crate) const HUNG_DISK: &str = "disk hangs";
+pub(crate) const DRAINING: &str = "draining";
 const CONDITION: &str = "Setting baton-{db}-condition[{node}";
 const SERVING: &str = "primary's score set by ";
 const NODE: &str = "{node}";
@@ -61,6 +62,7 @@ const RULES: &[Rule] = &[
         "noticed",
         WITHDRAWN,
     ),
+    rule(&["Setting baton-{db}-draining[{node}", " | from "], DRAINING, ""),
     rule(&[CONDITION, "-> ", r#""kind":"unresponsive""#], HUNG_SERVER, ""),
     rule(&[CONDITION, "-> ", r#""kind":"disk-stuck""#], HUNG_DISK, ""),
     rule(&["Setting master-{db}[{node}", "-> 900000 | from "], "noticed", ASKED),

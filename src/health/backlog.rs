@@ -17,7 +17,7 @@ pub(crate) fn failover_seconds(backlog: Option<&Backlog>) -> Option<u64> {
 
 pub(crate) fn estimate(seconds: Option<u64>) -> String {
     match seconds {
-        Some(seconds) => format!("Estimated failover time: {seconds} s, plus fencing if the node is lost."),
+        Some(seconds) => format!("Estimated failover time: {seconds} s, plus detection and fencing for a lost node."),
         None => "Estimated failover time: unknown until the replica makes progress on its backlog.".to_owned(),
     }
 }

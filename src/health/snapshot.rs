@@ -1,5 +1,6 @@
 //! The verdict and the history without secrets or the values in error messages: all that alerts and `baton serve` know about the cluster.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,11 @@ pub(crate) const DIRECTORY: &str = "/run/baton-observer";
 /// An older snapshot is stale.
 pub(crate) const MAX_AGE: Duration = Duration::from_secs(15);
 
+/// A switchover writes an uptime in milliseconds to this file. For snapshots from before that time, the primary takes no new clients.
+pub(crate) fn drain_file(directory: &Path, resource: &str) -> PathBuf {
+    directory.join(format!("{resource}.draining"))
+}
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Snapshot {
     /// The node that took it.
@@ -35,6 +41,9 @@ pub(crate) struct Snapshot {
     pub(crate) history: Vec<Promotion>,
     /// The last epoch whose entry in the history is final.
     pub(crate) recorded_epoch: u64,
+    /// See [`drain_file`].
+    #[serde(skip)]
+    pub(crate) is_draining: bool,
 }
 
 impl Snapshot {
@@ -51,6 +60,7 @@ impl Snapshot {
             status: redacted(summarize(context, overview), context),
             history: promotions::recent(context),
             recorded_epoch: recorded.last().map_or(0, |promotion| promotion.epoch),
+            is_draining: false,
         }
     }
 

@@ -8,15 +8,15 @@ use serde::{Deserialize, Serialize};
 use super::state::Epoch;
 use super::stored;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::timeline::{ASKED, HUNG_DISK, HUNG_SERVER, LOST, Mark, Reader, WITHDRAWN};
+use crate::cluster::timeline::{ASKED, DRAINING, HUNG_DISK, HUNG_SERVER, LOST, Mark, Reader, WITHDRAWN};
 use crate::sys::clock;
 
 /// How many are kept.
 const KEPT: usize = 20;
 /// Twice the usual timeout of that operation.
 const LONGEST_DEMOTION: Duration = Duration::from_secs(120);
-/// A monitor publishes what is wrong just before it withdraws the promotion score.
-const SAME_MONITOR: Duration = Duration::from_secs(5);
+/// A hang or a drain that was logged longer before the first phase has nothing to do with it.
+const RELATED: Duration = Duration::from_secs(7);
 /// The cause in an epoch whose former primary reported its position.
 const SWITCHOVER: &str = "switchover";
 /// `baton switchover` withdraws a request on which Pacemaker has not acted by then.
@@ -40,9 +40,9 @@ pub(crate) struct Promotion {
     /// The timeline: milliseconds since the failure was detected or the switchover began, and a description.
     #[serde(default)]
     pub(crate) phases: Vec<(u64, String)>,
-    /// Milliseconds from the failure until it was detected: the timeout that expired. 0 for a crash, a switchover, and entries of earlier releases.
+    /// Milliseconds of the pause before the timeline: the timeout that detected the failure, or the drain of a switchover. 0 in entries of earlier releases.
     #[serde(default)]
-    pub(crate) detection_ms: u64,
+    pub(crate) before_phases_ms: u64,
 }
 
 /// How long each kind of failure goes unnoticed.
@@ -54,7 +54,7 @@ pub(crate) struct Detection {
 }
 
 impl Detection {
-    /// For the failure of `former` that stopped writes.
+    /// For how long `former` had not served when the first phase began.
     fn of(self, marks: &[Mark], former: Option<&str>) -> Option<Duration> {
         let (_, promoted) = last_attempt(marks)?;
         let start = first_interruption(&marks[..promoted], former)?;
@@ -62,13 +62,15 @@ impl Detection {
         if Phase::of(noticed, former)? == Phase::NodeLost {
             return Some(self.lost_node);
         }
-        let is_cause = |mark: &&Mark| mark.subject.as_deref() == former && noticed.at - mark.at <= SAME_MONITOR;
+        let is_cause = |mark: &&Mark| mark.subject.as_deref() == former && noticed.at - mark.at <= RELATED;
         marks[..start]
             .iter()
+            .rev()
             .filter(is_cause)
             .find_map(|mark| match mark.phase {
                 HUNG_SERVER => Some(self.hung_server),
                 HUNG_DISK => Some(self.hung_disk),
+                DRAINING => (noticed.at - mark.at).try_into().ok(),
                 _ => None,
             })
     }
@@ -114,7 +116,7 @@ impl Promotion {
             cause: epoch.cause.clone(),
             proven: epoch.proven,
             phases,
-            detection_ms: u64::try_from(undetected.as_millis()).unwrap_or_default(),
+            before_phases_ms: u64::try_from(undetected.as_millis()).unwrap_or_default(),
         };
         // A crashed server that has restarted in time reports its position, like one that was demoted on purpose.
         if let Some(former) = epoch
@@ -136,14 +138,15 @@ impl Promotion {
     pub(crate) fn downtime(&self) -> Option<Duration> {
         let ((_, first), (millis, _)) = (self.phases.first()?, self.phases.last()?);
         let first = Phase::parse(first)?;
-        (first == Phase::Requested || first.stops_writes()).then(|| Duration::from_millis(self.detection_ms + millis))
+        (first == Phase::Requested || first.stops_writes())
+            .then(|| Duration::from_millis(self.before_phases_ms + millis))
     }
 
     /// Each phase, with its beginning and end since writes stopped.
     pub(crate) fn steps(&self) -> Vec<Step<'_>> {
         let (mut steps, mut start) = (Vec::new(), Duration::ZERO);
         for (millis, phase) in &self.phases {
-            let end = Duration::from_millis(self.detection_ms + millis).max(start);
+            let end = Duration::from_millis(self.before_phases_ms + millis).max(start);
             steps.push(Step { phase, start, end });
             start = end;
         }

@@ -242,6 +242,13 @@ fn the_downtime_includes_the_timeout_that_detected_the_failure() {
         ((30, hung.as_str()), 8),
         ((30, &stuck), 10),
         ((30, LOST_NODE), 7),
+        (
+            (
+                29,
+                "pacemaker-attrd [1] notice: Setting baton-db-draining[n1]: (unset) -> 17 | from n1",
+            ),
+            1,
+        ),
         ((30, &full), 0),
         ((30, &of_another_node), 0),
         ((10, &hung), 0),

@@ -3,6 +3,7 @@
 pub(crate) mod apt;
 pub(crate) mod deb;
 pub(crate) mod firewall;
+pub(crate) mod hold;
 pub(crate) mod install;
 pub(crate) mod interfaces;
 pub(crate) mod network_config;

@@ -39,10 +39,17 @@ pub(super) fn failure(check: Check, snapshot: &Snapshot, max_lag: Option<Duratio
     };
     let accepts_primary = matches!(check, Check::Primary | Check::PrimaryOrReplica | Check::Health);
     match row.role {
+        Role::Primary if is_draining(check, snapshot) => Some(format!("{node} is being drained for a switchover")),
         Role::Primary if accepts_primary => (!status.service.is_writable()).then(|| status.summary[0].clone()),
         Role::Replica if check != Check::Primary => replica_failure(check, status, row, max_lag),
         role => Some(format!("the role of {node} is {}", role.name())),
     }
+}
+
+/// Whether the check fails only for new connections.
+pub(super) fn is_draining(check: Check, snapshot: &Snapshot) -> bool {
+    let role = snapshot.status.row(&snapshot.node).map(|row| row.role);
+    check == Check::Primary && role == Some(Role::Primary) && snapshot.is_draining
 }
 
 fn replica_failure(check: Check, status: &Summary, row: &Row, max_lag: Option<Duration>) -> Option<String> {

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use crate::error::{Error, Result};
 use crate::health::Health;
-use crate::health::snapshot::{DIRECTORY, MAX_AGE, Snapshot};
+use crate::health::snapshot::{DIRECTORY, MAX_AGE, Snapshot, drain_file};
 use crate::platform::systemd::OBSERVER;
 use crate::sys::{clock, files};
 
@@ -67,7 +67,10 @@ fn load(directory: &Path, resource: Option<&str>) -> Result<Snapshot> {
     let json = files::read(&directory.join(format!("{resource}.json")))?.unwrap_or_default();
     // The parser's message would quote the file.
     let snapshot = serde_json::from_slice::<Snapshot>(&json);
-    let snapshot = snapshot.map_err(|_| unavailable("the last observation is unreadable".to_owned()))?;
+    let mut snapshot = snapshot.map_err(|_| unavailable("the last observation is unreadable".to_owned()))?;
+    let drained_until =
+        files::read(&drain_file(directory, resource))?.and_then(|text| serde_json::from_slice(&text).ok());
+    snapshot.is_draining = drained_until.is_some_and(|until: u64| snapshot.uptime_millis < until);
     match snapshot.age(clock::uptime()) {
         age if age > MAX_AGE => Err(unavailable(format!("the last observation is {} s old", age.as_secs()))),
         _ => Ok(snapshot),

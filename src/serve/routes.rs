@@ -93,6 +93,10 @@ pub(super) fn respond(request: &Request<'_>, load: impl FnOnce() -> Result<Snaps
             let reason = checks::failure(check, &snapshot, max_lag);
             let status = if reason.is_none() {
                 StatusCode::OK
+            } else if checks::is_draining(check, &snapshot) && request.query.split('&').any(|pair| pair == "drain=404")
+            {
+                // HAProxy then keeps the sessions that it has.
+                StatusCode::NOT_FOUND
             } else {
                 StatusCode::SERVICE_UNAVAILABLE
             };

@@ -22,6 +22,8 @@ const SOCK_DESTROY: u16 = 21;
 const WITH_PEER: [u8; 8] = [1, 2, 3, 4, 5, 8, 9, 11];
 /// The state of a connection whose peer has not answered yet.
 const SYN_SENT: u8 = 2;
+/// Established, or about to be accepted.
+const OPEN: u32 = 1 << 1 | 1 << 3;
 const FAMILIES: [u8; 2] = [libc::AF_INET as u8, libc::AF_INET6 as u8];
 const ID_LEN: usize = 48;
 /// The position of the inode in an answer: `idiag_inode` of `struct inet_diag_msg`.
@@ -100,9 +102,37 @@ pub(crate) fn clients(ip: IpAddr) -> Result<BTreeSet<Client>> {
     Ok(clients)
 }
 
+/// The open connections to a port, at any address.
+pub(crate) fn clients_of_port(port: u16) -> Result<BTreeSet<Client>> {
+    let clients = open_sockets(&mut open()?)?
+        .into_iter()
+        .filter_map(|socket| socket.client());
+    Ok(clients.filter(|client| client.server_port == port).collect())
+}
+
+/// Like [`destroy`], for these connections.
+pub(crate) fn destroy_clients(clients: &BTreeSet<Client>) -> Result<usize> {
+    if clients.is_empty() {
+        return Ok(0);
+    }
+    let mut netlink = open()?;
+    let mut found = open_sockets(&mut netlink)?;
+    found.retain(|socket| socket.client().is_some_and(|client| clients.contains(&client)));
+    destroy_each(&mut netlink, "reset a connection", &found)
+}
+
+fn open_sockets(netlink: &mut Netlink<Diag>) -> Result<Vec<Socket>> {
+    let mut found = Vec::new();
+    for family in FAMILIES {
+        found.extend(list(netlink, request(family, OPEN, &[0; ID_LEN]))?);
+    }
+    Ok(found)
+}
+
 /// Destroys every connection of the address; returns how many. A connection that has ended meanwhile is no error.
 ///
-/// The sockets of local clients are destroyed too, because no reset reaches them once the address is gone.
+/// The sockets of local clients are destroyed too, because no reset reaches them once the address is gone. One that is
+/// still connecting from another address is spared: its next attempt finds the address on its new node.
 ///
 /// # Errors
 /// EOPNOTSUPP at once from a kernel that cannot destroy sockets; otherwise the first failure, after trying all connections.
@@ -216,7 +246,8 @@ impl Socket {
     }
 
     fn is_connection_of(&self, ip: IpAddr) -> bool {
-        [ID_SOURCE, ID_PEER].iter().any(|at| self.address(*at) == Some(ip)) && WITH_PEER.contains(&self.state)
+        let is_to_it = self.address(ID_PEER) == Some(ip) && self.state != SYN_SENT;
+        (is_to_it || self.address(ID_SOURCE) == Some(ip)) && WITH_PEER.contains(&self.state)
     }
 
     fn address(&self, at: usize) -> Option<IpAddr> {

@@ -7,7 +7,7 @@ use lab::screen::pause;
 use lab::sql::{self, Account, Endpoint};
 use lab::timeline::{Entry, Mark};
 use lab::writer::{self, Acknowledged, Gap, Heard, Writers};
-use lab::{Fault, Node, Result};
+use lab::{Fault, Node, Result, application};
 use support::wait::scaled;
 
 use crate::fixture::{Fixture, WHOLE};
@@ -21,6 +21,9 @@ use crate::witness::{Sample, Witness};
 
 /// For an administrator's statements and orders.
 const STATEMENTS: Duration = Duration::from_secs(20);
+
+/// For `make bench`: in a planned move.
+const LONGEST_REQUEST: Duration = Duration::from_millis(1500);
 
 pub(crate) struct Run<'s> {
     pub(super) fixture: &'s Fixture<'s>,
@@ -199,6 +202,7 @@ impl<'s> Run<'s> {
             Step::Baton(who, arguments) => {
                 lab.exec(at(who), &["sh", "-c", &format!("baton {}", self.cast.fill(arguments))])?;
             }
+            Step::Drained(who, arguments) => self.move_drained(at(who), arguments)?,
             Step::KeepAway(who) => self.keep_away(at(who))?,
             Step::ShutDownAll => self.shut_down_all()?,
             Step::PowerOnAll => lab.nodes().try_for_each(|node| lab.inject(Fault::PowerOn, node))?,
@@ -235,6 +239,17 @@ impl<'s> Run<'s> {
                 lab.shell(node, &listed)
             })?;
         }
+        Ok(())
+    }
+
+    fn move_drained(&mut self, node: Node, arguments: &str) -> Result<()> {
+        let (lab, command) = (self.fixture.lab, format!("baton {}", self.cast.fill(arguments)));
+        let took = application::during(&Endpoint::at(&lab.vip()), || lab.shell(node, &command).map(drop))?;
+        self.timed.push(Timed {
+            what: format!("the longest request in {command}"),
+            took,
+            bound: LONGEST_REQUEST,
+        });
         Ok(())
     }
 

@@ -48,6 +48,8 @@ pub(crate) enum Step {
     Type(Who, Words),
     /// `baton` with these arguments on a node: it must say that it has done that.
     Baton(Who, &'static str),
+    /// The same for a command that moves the primary once. Clients at the virtual IP must get through it without retries.
+    Drained(Who, &'static str),
     /// The server of a node is stopped, and nobody else's.
     KeepAway(Who),
     /// All nodes shut down in good order, at the same time.
@@ -169,7 +171,9 @@ impl Step {
             Step::Leave => "all sessions end".to_owned(),
             Step::Shell(who, _) => format!("a command on {}", at(who)),
             Step::Type(who, _) => format!("somebody types a command on {}", at(who)),
-            Step::Baton(who, arguments) => format!("baton {} on {}", cast.fill(arguments), at(who)),
+            Step::Baton(who, arguments) | Step::Drained(who, arguments) => {
+                format!("baton {} on {}", cast.fill(arguments), at(who))
+            }
             Step::KeepAway(who) => format!("the server of {} is stopped", at(who)),
             Step::ShutDownAll => "all nodes shut down".to_owned(),
             Step::PowerOnAll => "all nodes boot".to_owned(),

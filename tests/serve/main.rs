@@ -137,6 +137,19 @@ fn missing_stale_and_unreadable_data_is_unhealthy() {
 }
 
 #[test]
+fn a_draining_primary_fails_its_check_until_it_has_been_observed_again() {
+    let server = Server::start(1024);
+    server.observe("db", -600);
+    let drain_until = |millis: &str| support::write(server.directory.path().join("db.draining"), millis, 0o644);
+    drain_until(&u64::MAX.to_string());
+    assert_response(&server.get("/primary"), 503, "drained for a switchover");
+    assert_response(&server.get("/primary?drain=404"), 404, "drained for a switchover");
+    assert_response(&server.get("/health?drain=404"), 200, "primary");
+    drain_until("1");
+    assert_response(&server.get("/primary?drain=404"), 200, "primary");
+}
+
+#[test]
 fn only_small_reading_requests_are_accepted() {
     let server = Server::start(1024);
     server.observe("db", -600);

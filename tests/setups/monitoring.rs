@@ -22,6 +22,7 @@ const ROW: &str = "ann@example.com";
 fn a_failover_and_a_broken_replica_are_reported_and_routed_around() {
     let nodes = Nodes::start(2, Flavour::Trixie);
     go_through_a_failover(&nodes);
+    haproxy::check_switchovers(&nodes);
     check_election_of_a_coordinator(&nodes);
 }
 

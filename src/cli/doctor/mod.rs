@@ -231,7 +231,9 @@ fn print(diagnosis: &Diagnosis) {
     }
     if !diagnosis.advice.is_empty() {
         output::say("\nAdvice:");
-        diagnosis.advice.iter().for_each(Problem::print);
+        for advice in &diagnosis.advice {
+            output::say_wrapped("  - ", &advice.problem);
+        }
     }
     if !diagnosis.unseen.is_empty() {
         let nodes = diagnosis.unseen.join(" and ");

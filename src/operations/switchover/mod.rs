@@ -3,13 +3,14 @@
 //! The target gets the highest promotion score, and Pacemaker does the rest. Unlike a constraint, a score cannot be left behind:
 //! the agents set theirs again, whatever happens to this command.
 
+pub(crate) mod drain;
 mod watch;
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use self::watch::{Progress, Watch};
 use super::Answer;
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::failover::{Candidate, candidates};
@@ -187,7 +188,7 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
         return Ok(Health::Degraded);
     }
     let mut watch = Watch::new(context, from)?;
-    if !request(context, to, &mut watch)? {
+    if !request(context, plan, &mut watch)? {
         let text = "Pacemaker did not move the primary: a constraint may hold it in place, or another transition is in \
                     progress. Nothing was changed; see `crm_mon`.";
         output::say_wrapped("", text);
@@ -201,7 +202,7 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
             Progress::NotBegun | Progress::Unclear | Progress::Moving => None,
         })
     });
-    let pause = seconds(watch.last_served.elapsed());
+    let pause = seconds(watch.pause());
     match ended {
         Ok(None) => {
             output::say(&format!(
@@ -236,22 +237,41 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
     }
 }
 
-/// Raises the target's score. Returns whether Pacemaker acted on it; if not, the score is restored.
-fn request(context: &mut ClusterContext, to: &str, watch: &mut Watch) -> Result<bool> {
+/// Drains the primary and raises the target's score. Returns whether Pacemaker acted on it; if not, the score is restored.
+fn request(context: &mut ClusterContext, plan: &Plan, watch: &mut Watch) -> Result<bool> {
+    let (from, to) = (&plan.from, &plan.to);
     let before = context
         .score(to)
         .map_or("-INFINITY".to_owned(), |score| score.to_string());
-    context.set_score(to, &CHOSEN.to_string())?;
+    context::note_change();
+    match drain::run(context, from, to) {
+        Ok(drained) => {
+            watch.held_since = Instant::now().checked_sub(drained.held);
+            if drained.interrupted > 0 {
+                let (count, limit) = (drained.interrupted, seconds(drain::FINISH));
+                output::say(&format!(
+                    "Connections that were still busy after {limit}, and were reset: {count}."
+                ));
+            }
+        }
+        Err(error) => {
+            output::say_wrapped(
+                "",
+                &format!("{from} is not drained, so its open transactions are rolled back: {error}"),
+            );
+            if !watch.look(context).has_begun() {
+                raise_score(context, to)?;
+            }
+        }
+    }
     let deadline = Deadline::after(REQUEST_LASTS);
     watch.await_usual_move();
     let began = deadline.poll("the beginning of the switchover", STEP, || {
         if watch.look(context).has_begun() || context.has_left(to) {
             return Ok(Some(()));
         }
-        // Its agent may just have set its own score. A negative one means that it must not be promoted.
-        if context.score(to).is_some_and(|score| (0..CHOSEN).contains(&score)) {
-            context.set_score(to, &CHOSEN.to_string())?;
-        }
+        // Its agent may just have set its own score.
+        raise_score(context, to)?;
         Ok(None)
     });
     if began.is_ok() {
@@ -261,6 +281,14 @@ fn request(context: &mut ClusterContext, to: &str, watch: &mut Watch) -> Result<
     // A slow demotion is invisible until it ends.
     context.await_idle(END);
     Ok(watch.look(context).has_begun())
+}
+
+/// Returns whether the node now has the highest score. A negative one means that it must not be promoted.
+fn raise_score(context: &ClusterContext, node: &str) -> Result<bool> {
+    match context.score(node) {
+        Some(0..CHOSEN) => context.set_score(node, &CHOSEN.to_string()).map(|()| true),
+        score => Ok(score >= Some(CHOSEN)),
+    }
 }
 
 /// Waits until the new primary is close to the present one. Returns whether that is still the primary.

@@ -48,7 +48,9 @@ pub(super) struct Watch {
     /// The virtual IPs that were running. One that was stopped stays stopped.
     addresses: Vec<String>,
     /// When the old primary was last seen serving clients.
-    pub(super) last_served: Instant,
+    last_served: Instant,
+    /// When it stopped taking new connections, if it was drained.
+    pub(super) held_since: Option<Instant>,
     has_begun: bool,
 }
 
@@ -60,8 +62,13 @@ impl Watch {
             from: from.to_owned(),
             before: context.overview()?,
             last_served: Instant::now(),
+            held_since: None,
             has_begun: false,
         })
+    }
+
+    pub(super) fn pause(&self) -> Duration {
+        self.held_since.unwrap_or(self.last_served).elapsed()
     }
 
     /// Comes first, because [`Watch::look`] runs eight of Pacemaker's tools, and would slow down the move itself.

@@ -94,7 +94,8 @@ impl Layout<'_> {
             node.server.is_some(),
         );
         for (package, is_needed) in [
-            (packages::FIREWALL, firewall.is_some()),
+            // A switchover holds new connections with it.
+            (packages::FIREWALL, has_database),
             (packages::SBD, self.spec.uses_sbd()),
         ] {
             if is_needed && !node.packages.has(package) {

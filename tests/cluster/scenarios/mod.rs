@@ -16,6 +16,7 @@ mod daemons;
 mod demotion;
 mod disk;
 mod doctor;
+mod drain;
 mod errant;
 mod fencing;
 mod hooks;
@@ -103,6 +104,7 @@ const TOPICS: &[&[Scenario]] = &[
     doctor::SCENARIOS,
     by_hand::SCENARIOS,
     commands::SCENARIOS,
+    drain::SCENARIOS,
     status::SCENARIOS,
     hooks::SCENARIOS,
     applier::SCENARIOS,

@@ -6,6 +6,7 @@
     reason = "the lab starts programs, waits and reads its settings"
 )]
 
+pub mod application;
 mod driver;
 pub mod family;
 pub mod health;

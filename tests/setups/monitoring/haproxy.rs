@@ -77,3 +77,19 @@ impl<'a> Proxy<'a> {
         self.nodes.run_on_n1("rm /tmp/proxied");
     }
 }
+
+/// n2 is the primary, and is so again afterwards. n1 has the proxy and its clients.
+pub(super) fn check_switchovers(nodes: &Nodes) {
+    let endpoint = nodes.endpoint(LOCALHOST).port(WRITES);
+    for node in ["n1", "n2"] {
+        nodes.until("n1", "baton status");
+        let switchover = || {
+            nodes
+                .lab
+                .shell(named("n1"), &format!("baton switchover {node} --yes"))
+                .map(drop)
+        };
+        let longest = must(lab::application::during(&endpoint, switchover));
+        eprintln!("the longest request through HAProxy took {longest:.1?}");
+    }
+}

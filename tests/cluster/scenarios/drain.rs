@@ -1,0 +1,61 @@
+//! Planned moves that fail no request.
+
+use lab::family::{Words, both};
+
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{APrimary, NoFailover, PrimaryOn, Prints, Whole};
+use crate::script::Step::{Baton, Cluster, Drained, Expect, Leave, Session, Shell};
+use crate::script::Who::{Primary, Replica};
+
+const OPEN_TRANSACTION: Words = both("BEGIN; INSERT INTO app.writes VALUES (4200000000, 0)");
+/// The open transaction keeps the command in its drain.
+const KILL_WHILE_HOLDING: Words = both(
+    "baton switchover {replica} --yes & \
+     timeout 60 sh -c 'until nft list table inet baton_hold; do sleep 0.05; done' >/dev/null 2>&1 && kill -KILL $!",
+);
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "switchover-drained",
+        story: "a switchover from another node, and a standby from the primary's own: no request fails",
+        runs: &[
+            test(MARIADB, 2),
+            release(MYSQL_9, 3),
+            release(MYSQL_8_0, 2),
+            release(MYSQL_8_4, 3),
+            release(DEBIAN_12, 2),
+        ],
+        bound: 2,
+        script: &[
+            Drained(Replica, "switchover {replica} --yes"),
+            Expect(PrimaryOn(Replica)),
+            Expect(Whole),
+            Drained(Replica, "standby {replica} --yes"),
+            Expect(APrimary),
+            Baton(Replica, "unstandby {replica}"),
+            Cluster("! nft list table inet baton_hold && ! ssh {replica} nft list table inet baton_hold"),
+        ],
+    },
+    Scenario {
+        name: "switchover-killed-while-draining",
+        story: "a switchover is killed while it holds new connections; the next one gives up on an open transaction",
+        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        bound: 8,
+        script: &[
+            Session(Primary, OPEN_TRANSACTION),
+            Shell(Primary, KILL_WHILE_HOLDING),
+            Expect(NoFailover(1)),
+            Expect(APrimary),
+            Expect(Prints(
+                Primary,
+                "baton switchover {replica} --yes",
+                &[
+                    both("still busy after 2.0 s, and were reset: 1."),
+                    both("exit status 0"),
+                ],
+            )),
+            Expect(PrimaryOn(Replica)),
+            Leave,
+        ],
+    },
+];
