@@ -22,10 +22,9 @@ const fn rule(words: &'static [&'static str], phase: &'static str, says: &'stati
 pub(crate) const WITHDRAWN: &str = "score withdrawn by ";
 pub(crate) const ASKED: &str = "switchover requested by ";
 pub(crate) const LOST: &str = "a node is lost";
-pub(crate) const HUNG_SERVER: &str = "server hangs";
-pub(crate) const HUNG_DISK: &str = "disk hangs";
+/// Its text is the seconds for which a primary's monitor waited before it gave up.
+pub(crate) const TIMED_OUT: &str = "timed out";
 pub(crate) const DRAINING: &str = "draining";
-const CONDITION: &str = "Setting baton-{db}-condition[{node}";
 const SERVING: &str = "primary's score set by ";
 const NODE: &str = "{node}";
 
@@ -63,8 +62,7 @@ const RULES: &[Rule] = &[
         WITHDRAWN,
     ),
     rule(&["Setting baton-{db}-draining[{node}", " | from "], DRAINING, ""),
-    rule(&[CONDITION, "-> ", r#""kind":"unresponsive""#], HUNG_SERVER, ""),
-    rule(&[CONDITION, "-> ", r#""kind":"disk-stuck""#], HUNG_DISK, ""),
+    rule(&["Setting baton-{db}-waited[{node}", "-> "], TIMED_OUT, ""),
     rule(&["Setting master-{db}[{node}", "-> 900000 | from "], "noticed", ASKED),
     rule(&["Setting master-{db}[{node}", "-> 100000 | from "], "serving", SERVING),
     rule(

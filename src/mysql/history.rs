@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::state::Epoch;
 use super::stored;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::timeline::{ASKED, DRAINING, HUNG_DISK, HUNG_SERVER, LOST, Mark, Reader, WITHDRAWN};
+use crate::cluster::timeline::{ASKED, DRAINING, LOST, Mark, Reader, TIMED_OUT, WITHDRAWN};
 use crate::sys::clock;
 
 /// How many are kept.
@@ -45,37 +45,6 @@ pub(crate) struct Promotion {
     pub(crate) before_phases_ms: u64,
 }
 
-/// How long each kind of failure goes unnoticed.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Detection {
-    pub(crate) lost_node: Duration,
-    pub(crate) hung_server: Duration,
-    pub(crate) hung_disk: Duration,
-}
-
-impl Detection {
-    /// For how long `former` had not served when the first phase began.
-    fn of(self, marks: &[Mark], former: Option<&str>) -> Option<Duration> {
-        let (_, promoted) = last_attempt(marks)?;
-        let start = first_interruption(&marks[..promoted], former)?;
-        let noticed = &marks[start];
-        if Phase::of(noticed, former)? == Phase::NodeLost {
-            return Some(self.lost_node);
-        }
-        let is_cause = |mark: &&Mark| mark.subject.as_deref() == former && noticed.at - mark.at <= RELATED;
-        marks[..start]
-            .iter()
-            .rev()
-            .filter(is_cause)
-            .find_map(|mark| match mark.phase {
-                HUNG_SERVER => Some(self.hung_server),
-                HUNG_DISK => Some(self.hung_disk),
-                DRAINING => (noticed.at - mark.at).try_into().ok(),
-                _ => None,
-            })
-    }
-}
-
 /// The part of a promotion that ends with a phase.
 pub(crate) struct Step<'a> {
     pub(crate) phase: &'a str,
@@ -90,13 +59,14 @@ impl Step<'_> {
 }
 
 impl Promotion {
-    /// The promotion that opened an epoch. `log` is that of the new primary, and ends soon after the promotion.
+    /// The promotion that opened an epoch. `log` is that of the new primary, and ends soon after the promotion. A silent
+    /// node is declared lost after `node_timeout`.
     pub(crate) fn of(
         epoch: &Epoch,
         previous: Option<&Promotion>,
         resource: &str,
         log: &str,
-        detection: Detection,
+        node_timeout: Duration,
     ) -> Promotion {
         let marks = Reader::new(resource).marks(log, &epoch.node, clock::month());
         let (last_primary, marks) = last_move(&marks);
@@ -105,7 +75,7 @@ impl Promotion {
             previous.filter(|it| it.epoch + 1 < epoch.number && last_primary.is_none_or(|node| node == it.to));
         let former = last_primary.or(previous.map(|it| it.to.as_str()));
         let former = former.or(epoch.former.as_deref());
-        let undetected = detection.of(marks, former).unwrap_or_default();
+        let undetected = before_phases(marks, former, node_timeout).unwrap_or_default();
         let mut phases = phases(marks, former);
         phases.retain(|(_, phase)| epoch.proven || phase != Phase::Proven.stored());
         let mut promotion = Promotion {
@@ -291,6 +261,23 @@ fn first_interruption(marks: &[Mark], former: Option<&str>) -> Option<usize> {
     })
 }
 
+/// For how long `former` had not served when the first phase began.
+fn before_phases(marks: &[Mark], former: Option<&str>, node_timeout: Duration) -> Option<Duration> {
+    let (_, promoted) = last_attempt(marks)?;
+    let start = first_interruption(&marks[..promoted], former)?;
+    let first = &marks[start];
+    if Phase::of(first, former)? == Phase::NodeLost {
+        return Some(node_timeout);
+    }
+    let is_related = |mark: &&Mark| mark.subject.as_deref() == former && first.at - mark.at <= RELATED;
+    let mut related = marks[..start].iter().rev().filter(is_related);
+    related.find_map(|mark| match mark.phase {
+        TIMED_OUT => Duration::try_from_secs_f64(mark.what.parse().ok()?).ok(),
+        DRAINING => (first.at - mark.at).try_into().ok(),
+        _ => None,
+    })
+}
+
 /// The phases of a move away from `former`. Each is listed once, however often Pacemaker started over.
 fn phases(marks: &[Mark], former: Option<&str>) -> Vec<(u64, String)> {
     let Some((attempt, promoted)) = last_attempt(marks) else {
@@ -336,12 +323,7 @@ pub(crate) fn with(mut kept: Vec<Promotion>, promotion: Promotion) -> Option<Vec
 pub(crate) fn read(configuration: &Configuration, resource: &str) -> Vec<Promotion> {
     let mut kept = stored::history(configuration, resource).unwrap_or_default();
     let epoch = stored::epoch(configuration, resource).unwrap_or_default();
-    let young = epoch.and_then(|epoch| {
-        with(
-            kept.clone(),
-            Promotion::of(&epoch, None, resource, "", Detection::default()),
-        )
-    });
+    let young = epoch.and_then(|epoch| with(kept.clone(), Promotion::of(&epoch, None, resource, "", Duration::ZERO)));
     kept = young.unwrap_or(kept);
     kept
 }

@@ -1,7 +1,6 @@
 //! Phases from the log of n2, which takes over from n1.
 
 use super::*;
-use crate::mysql::decide::reason::Reason;
 
 /// Lines as Pacemaker 3.0 and the agents write them.
 const SERVING: &str = "pacemaker-attrd [1] (update_attr_on_host) notice: Setting master-db[n1] in instance_attributes: 50000 -> 100000 | from n1";
@@ -16,11 +15,7 @@ const ADDRESS: &str = "baton-floating-ip(db-ip)[4] info: start ended with 0 afte
 
 const LOST_NODE: &str = "pacemaker-controld [3] (update_peer_state_iter) notice: Node n1 state is now lost | nodeid=1";
 
-const DETECTION: Detection = Detection {
-    lost_node: Duration::from_secs(7),
-    hung_server: Duration::from_secs(8),
-    hung_disk: Duration::from_secs(10),
-};
+const NODE_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Each line with its second.
 fn log(lines: &[(u64, &str)]) -> String {
@@ -37,7 +32,7 @@ fn epoch_after(former: &str, number: u64, proven: bool) -> Epoch {
 }
 
 fn promotion_in(lines: &[(u64, &str)], proven: bool) -> Promotion {
-    Promotion::of(&epoch_after("n1", 2, proven), None, "db", &log(lines), DETECTION)
+    Promotion::of(&epoch_after("n1", 2, proven), None, "db", &log(lines), NODE_TIMEOUT)
 }
 
 fn phases_in(lines: &[(u64, &str)]) -> Vec<(u64, Phase)> {
@@ -123,7 +118,7 @@ fn a_move_that_took_several_epochs_is_from_the_last_node_that_served() {
         ..promotion_in(&[], true)
     };
     let lines = [(0, SERVING), (10, WITHDRAWN), (18, REPORTED), (19, PROMOTED)];
-    let after = |log: &str| Promotion::of(&epoch_after("n3", 6, true), Some(&previous), "db", log, DETECTION);
+    let after = |log: &str| Promotion::of(&epoch_after("n3", 6, true), Some(&previous), "db", log, NODE_TIMEOUT);
     for promotion in [after(&log(&lines)), after(&log(&lines[1..]))] {
         assert_eq!(promotion.downtime(), Some(Duration::from_secs(9)));
         assert_eq!((promotion.from.as_deref(), promotion.proven), (Some("n1"), true));
@@ -207,7 +202,7 @@ fn a_server_that_restarted_before_the_promotion_had_failed_all_the_same() {
     };
     for (first, cause) in [(WITHDRAWN, "the server of n1 had failed"), (DEMOTING, SWITCHOVER)] {
         let log = log(&[(10, first), (11, REPORTED), (12, PROMOTED)]);
-        assert_eq!(Promotion::of(&epoch, None, "db", &log, DETECTION).cause, cause);
+        assert_eq!(Promotion::of(&epoch, None, "db", &log, NODE_TIMEOUT).cause, cause);
     }
 }
 
@@ -228,30 +223,15 @@ fn an_abandoned_demotion_is_not_the_beginning() {
 
 #[test]
 fn the_downtime_includes_the_timeout_that_detected_the_failure() {
-    let published = |reason: Reason| {
-        let json = serde_json::to_string(&reason.condition()).unwrap();
-        format!(
-            "pacemaker-attrd [1] notice: Setting baton-db-condition[n1] in instance_attributes: (unset) -> {json} | from n1"
-        )
-    };
-    let hung = published(Reason::NotAnswering(String::new()));
-    let stuck = published(Reason::DiskStuck(String::new()));
-    let full = published(Reason::DiskFull(String::new()));
-    let of_another_node = hung.replace("[n1]", "[n3]");
+    let hung = "pacemaker-attrd [1] notice: Setting baton-db-waited[n1] in instance_attributes: 2.5 -> 8.0 | from n1";
+    let drained = "pacemaker-attrd [1] notice: Setting baton-db-draining[n1]: (unset) -> 17 | from n1";
     for (cause, seconds) in [
-        ((30, hung.as_str()), 8),
-        ((30, &stuck), 10),
+        ((30, hung), 8),
         ((30, LOST_NODE), 7),
-        (
-            (
-                29,
-                "pacemaker-attrd [1] notice: Setting baton-db-draining[n1]: (unset) -> 17 | from n1",
-            ),
-            1,
-        ),
-        ((30, &full), 0),
-        ((30, &of_another_node), 0),
-        ((10, &hung), 0),
+        ((29, drained), 1),
+        ((30, &hung.replace("8.0", "(unset)")), 0),
+        ((30, &hung.replace("[n1]", "[n3]")), 0),
+        ((10, hung), 0),
     ] {
         let promotion = promotion_in(&[cause, (30, WITHDRAWN), (31, REPORTED), (32, PROMOTED)], true);
         assert_eq!(

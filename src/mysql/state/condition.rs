@@ -13,7 +13,7 @@ pub(crate) struct Condition {
     pub(crate) kind: ConditionKind,
 }
 
-/// The conditions that the health model or the history treats specially.
+/// The conditions that the health model treats specially.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ConditionKind {
@@ -21,11 +21,9 @@ pub(crate) enum ConditionKind {
     ApplierBlocked,
     Conflict,
     DiskFull,
-    DiskStuck,
     Lagging,
     ReceiverFailed,
     TooFewReplicas,
-    Unresponsive,
     WritesLocked,
     /// Also every condition of an older release, and any kind that a newer one adds.
     #[default]

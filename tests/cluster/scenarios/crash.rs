@@ -10,8 +10,8 @@ use crate::script::Who::{Primary, Replica, Successor};
 
 /// Which timeout the history counts for the last failover, with the default profile or the fast one.
 const DETECTION: &str = r#"baton history 1 --json | sed -nE \
-    -e 's/.*"before_phases_ms": (8000|10000|2000|5000)$/detected by the agent/p' \
-    -e 's/.*"before_phases_ms": (7040|2200)$/detected by Corosync/p'"#;
+    -e 's/.*"before_phases_ms": (7040|2200)$/detected by Corosync/p' \
+    -e 's/.*"before_phases_ms": ([289][0-9]{3}|[12][0-9]{4})$/detected by the agent/p'"#;
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {

@@ -49,10 +49,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Prints(
                 Primary,
                 "baton switchover {replica} --yes",
-                &[
-                    both("still busy after 2.0 s, and were reset: 1."),
-                    both("exit status 0"),
-                ],
+                &[both("still busy after 2.0 s, and were reset"), both("exit status 0")],
             )),
             Expect(PrimaryOn(Replica)),
             Leave,

@@ -39,7 +39,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Hit(Primary, ShutDown),
             Expect(NewPrimary),
             Hit(Primary, PowerOn),
-            Expect(Prints(Replica, "baton history 1", &[both("0 ms demotion started")])),
+            Expect(Prints(Replica, "baton history 1", &[both("switchover requested")])),
         ],
     },
     Scenario {

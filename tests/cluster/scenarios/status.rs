@@ -126,7 +126,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 "baton history 1",
                 &[
                     both("{primary} -> {successor} promoted at attempt"),
-                    both("0 ms node loss detected"),
+                    both("7.0 s node loss detected"),
                 ],
             )),
             CleanUp,

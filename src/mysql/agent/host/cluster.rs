@@ -186,6 +186,9 @@ impl ClusterState for Host<'_> {
     }
 
     fn set_score(&self, score: Option<u32>) -> Result<bool> {
+        if score.is_none() {
+            self.publish_wait();
+        }
         let is_blocked = self.blocker.borrow().is_some() && self.record()?.role == Role::Replica;
         let score = if is_blocked {
             None

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{Host, unreadable_option};
 use crate::cluster::totem::Totem;
 use crate::error::Result;
-use crate::mysql::history::{Detection, Promotion, with};
+use crate::mysql::history::{Promotion, with};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::state::{Epoch, Role, format};
 use crate::sys::files;
@@ -15,6 +15,8 @@ use crate::sys::files;
 const SETTLED: Duration = Duration::from_secs(5);
 /// How much of the log is read for each attempt at a promotion, which fills about 150 KB.
 const TAIL: u64 = 1 << 20;
+/// A monitor that fails sooner has found a crash, whose failover must not wait for another attribute.
+const LONG_WAIT: Duration = Duration::from_secs(1);
 /// The mark with the last epoch whose promotion succeeded here.
 const PROMOTED: &str = "promoted";
 
@@ -111,16 +113,24 @@ impl Host<'_> {
     fn promotion(&self, epoch: &Epoch, kept: &[Promotion], log_file: Option<&str>) -> Promotion {
         let attempts = kept.last().map_or(1, |last| epoch.number.saturating_sub(last.epoch));
         let log = log_file.and_then(|path| files::tail(Path::new(path), TAIL * attempts.clamp(1, 16)).ok());
-        let totem = self
-            .cluster
-            .as_ref()
-            .filter(|_| log.is_some())
-            .and_then(|cluster| cluster.totem().ok());
-        let detection = Detection {
-            lost_node: totem.map(Totem::longest_detection).unwrap_or_default(),
-            hung_server: self.config.hang_timeout,
-            hung_disk: self.config.write_timeout,
-        };
-        Promotion::of(epoch, kept.last(), self.instance(), &log.unwrap_or_default(), detection)
+        let cluster = self.cluster.as_ref().filter(|_| log.is_some());
+        let totem = cluster.and_then(|cluster| cluster.totem().ok());
+        let node_timeout = totem.map(Totem::longest_detection).unwrap_or_default();
+        Promotion::of(
+            epoch,
+            kept.last(),
+            self.instance(),
+            &log.unwrap_or_default(),
+            node_timeout,
+        )
+    }
+
+    /// Called before the promotion score is withdrawn. The successor finds in its log how long a primary's monitor has waited.
+    pub(super) fn publish_wait(&self) {
+        let waited = self.context.deadline.age();
+        if waited >= LONG_WAIT && !self.context.probe && !self.context.expects_unpromoted() {
+            let seconds = waited.as_secs_f64().to_string();
+            let _ = self.tell(|cluster| cluster.publish_private(&self.fact("waited"), Some(&seconds)).map(drop));
+        }
     }
 }
