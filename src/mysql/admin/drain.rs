@@ -69,11 +69,11 @@ impl Drain {
             );
         }
         let awaited = |open: &BTreeMap<Client, State>| open.values().filter(|state| **state != State::Restless).count();
-        let mut next_look = Deadline::after(Duration::ZERO);
+        let (mut sessions, mut next_look) = (Vec::new(), Deadline::after(Duration::ZERO));
         loop {
             if next_look.expired() {
-                let idle = update(&mut open, &sessions::list(&mut self.connection)?);
-                self.reset(&idle);
+                sessions = sessions::list(&mut self.connection)?;
+                self.reset(&update(&mut open, &sessions));
                 next_look = Deadline::after(REFRESH);
             }
             if awaited(&open) == 0 || deadline.expired() {
@@ -83,7 +83,9 @@ impl Drain {
             let now = sockets::clients_of_port(self.port)?;
             open.retain(|client, _| now.contains(client));
         }
-        // Through a proxy, they would get error 1290 after the demotion.
+        // Through a proxy, they would get error 1290 after the demotion. Another program may use the port at another address.
+        let ports = BTreeSet::from_iter(sessions.iter().map(|(port, _)| *port));
+        open.retain(|client, _| ports.contains(&client.port));
         self.reset(&open.keys().copied().collect());
         Ok(awaited(&open))
     }

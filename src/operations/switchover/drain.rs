@@ -63,8 +63,8 @@ pub(crate) fn serve(context: &mut ClusterContext, to: &str) -> Result<Health> {
 fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
     let mut drain = Drain::prepare(&context.resource, &context.own_name)?;
     context.refresh()?;
-    if !context.is_primary(&context.own_name) {
-        return Err(Error::State(format!("{} is not the primary", context.own_name)));
+    if !context.is_primary(&context.own_name) || context.score(to).is_none_or(|score| score < 0) {
+        return Err(Error::State("the cluster has changed in the meantime".to_owned()));
     }
     let addresses = Vec::from_iter(
         context

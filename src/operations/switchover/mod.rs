@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use self::watch::{Progress, Watch};
 use super::Answer;
+use crate::cluster::configuration::PROMOTED;
 use crate::context::{self, ClusterContext};
 use crate::error::{Result, seconds};
 use crate::health::Health;
@@ -142,6 +143,11 @@ fn obstacle(
     if context.has_left(node) {
         return Some("it is shutting down".to_owned());
     }
+    if let Some(id) = forbidding_constraint(context, node) {
+        return Some(format!(
+            "the constraint {id} forbids that (to remove it: crm configure delete {id})"
+        ));
+    }
     if let Access::Denied(error) | Access::Failed(error) = &member.access {
         return Some(format!("the other nodes cannot log in there to replicate ({error})"));
     }
@@ -157,6 +163,20 @@ fn obstacle(
     Some(format!(
         "it has purged binary logs that {follower} still needs (up to {purged}); wait until {follower} has caught up"
     ))
+}
+
+/// A location constraint that bans the promotion of this node, or keeps the primary where it is, as `crm resource move` leaves one.
+fn forbidding_constraint<'a>(context: &'a ClusterContext, node: &str) -> Option<&'a str> {
+    let mut constraints = context.configuration.constraints().iter();
+    let found = constraints.find(|it| {
+        let forbids = match it.text("score") {
+            "-INFINITY" => it.text("node") == node,
+            "INFINITY" | "+INFINITY" => context.is_primary(it.text("node")),
+            _ => false,
+        };
+        forbids && context.resource.is_called(it.text("rsc")) && PROMOTED.contains(&it.text("role"))
+    });
+    found.map(|constraint| constraint.text("id"))
 }
 
 fn remarks(summary: &Summary, overview: &Overview, to: &str) -> Vec<String> {
@@ -189,8 +209,8 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
     }
     let mut watch = Watch::new(context, from)?;
     if !request(context, plan, &mut watch)? {
-        let text = "Pacemaker did not move the primary: a constraint may hold it in place, or another transition is in \
-                    progress. Nothing was changed; see `crm_mon`.";
+        let text = "Pacemaker did not move the primary, and its clients were interrupted in vain: a constraint may hold it \
+                    in place, or another transition is in progress. See `crm_mon`.";
         output::say_wrapped("", text);
         return Ok(Health::Degraded);
     }

@@ -27,6 +27,16 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
         bound: 2,
         script: &[
+            Cluster("crm_resource --ban --promoted --resource db-clone --node {replica}"),
+            Expect(Prints(
+                Primary,
+                "baton switchover {replica} --yes",
+                &[
+                    both("the constraint cli-ban-db-clone-on-{replica} forbids"),
+                    both("exit status 1"),
+                ],
+            )),
+            Cluster("crm_resource --clear --resource db-clone"),
             Drained(Replica, "switchover {replica} --yes"),
             Expect(PrimaryOn(Replica)),
             Expect(Whole),
