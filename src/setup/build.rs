@@ -178,7 +178,7 @@ fn ask_for_source(spec: &mut ClusterSpec, facts: &[NodeFacts], login: &mut Optio
 fn probe(session: &Session, layout: &mut Layout<'_>) -> Result<Vec<Problem>> {
     let answers = session.ask_fence_devices(layout.spec);
     if let Some(slowest) = answers.iter().flatten().max()
-        && !layout.spec.devices.iter().any(FenceDevice::is_cloud)
+        && !layout.spec.devices.iter().any(FenceDevice::switches_slowly)
     {
         layout.fencing_delay = layout.fencing_delay.min(timing::estimated_fencing_delay(*slowest));
     }

@@ -91,10 +91,12 @@ impl FenceDevice {
             .any(|(name, value)| name == "backend" && value == "manual")
     }
 
-    /// A cloud's API answers at once, and takes many seconds to power a machine off.
-    pub(crate) fn is_cloud(&self) -> bool {
+    /// A cloud's API and a Redfish BMC answer at once, and may take many seconds to power a machine off.
+    pub(crate) fn switches_slowly(&self) -> bool {
+        let is_slow = |backend: &str| backend == "redfish" || cloud::NAMES.contains(&backend);
         let mut options = self.options.iter();
-        options.any(|(name, value)| name == "backend" && cloud::NAMES.contains(&value.as_str()))
+        self.agent.strip_prefix("fence_").is_some_and(is_slow)
+            || options.any(|(name, value)| name == "backend" && is_slow(value))
     }
 
     pub(crate) fn fences(&self, node: &str) -> bool {
