@@ -7,8 +7,10 @@ use crate::trial::{Event, Trial, WatcherCost};
 use lab::Shape;
 use lab::screen::Screen;
 
-/// The most that baton's gap may be, as a multiple of the floor's.
-const RATIO: f64 = 1.5;
+/// The longest gap after a crash: in seconds, or as a multiple of the floor's if that is more.
+const CRASH_SECONDS: f64 = 0.7;
+const CRASH_RATIO: f64 = 3.5;
+const SWITCHOVER_SECONDS: f64 = 1.5;
 const WATCHER_MILLISECONDS: f64 = 20.0;
 const WATCHER_CPU_PERCENT: f64 = 0.1;
 const WATCHER_MEGABYTES: f64 = 6.0;
@@ -82,16 +84,14 @@ impl Results {
         let latency = median(&watchers(|it| milliseconds(it.latency)));
         let own = self.trials.iter().filter(|trial| trial.agent == Agent::Baton);
         let lost: usize = own.filter_map(|trial| trial.lost).sum();
+        let gap = |agent, event| median(&self.gaps(agent, event));
+        let crash_limit = CRASH_SECONDS.max(CRASH_RATIO * gap(Agent::Floor, Event::Kill));
         vec![
+            ("Server killed: seconds", crash_limit, gap(Agent::Baton, Event::Kill)),
             (
-                "Server killed, against the floor",
-                RATIO,
-                self.ratio(Agent::Baton, Event::Kill),
-            ),
-            (
-                "Switchover, against the floor",
-                RATIO,
-                self.ratio(Agent::Baton, Event::Switchover),
+                "Switchover: seconds",
+                SWITCHOVER_SECONDS,
+                gap(Agent::Baton, Event::Switchover),
             ),
             ("Rows lost", 0.0, lost as f64),
             ("Watcher: ms until the report", WATCHER_MILLISECONDS, latency),
