@@ -19,9 +19,9 @@ macro_rules! rebuild_until {
                 "cd /var/lib/mysql; : >/tmp/rebuild; while pgrep --full '=/var/lib/mysql/[.]baton|^mbstream'; do sleep 0.1; done; \
                  touch /tmp/begun; arrived() { find .baton/new -size +$1 -newer /tmp/begun 2>/dev/null | grep .; }; \
                  { env --default-signal=INT baton rebuild {replica} --yes; echo ended with $?; } >/tmp/rebuild 2>&1 & \
-                 until ",
+                 until kill -0 $!; ended=$?; ",
                 $condition,
-                "; do kill -0 $! || { cat /tmp/rebuild; exit 1; }; sleep 0.02; done; ",
+                "; do [ $ended = 0 ] || { cat /tmp/rebuild; exit 1; }; sleep 0.02; done; ",
                 $($then)?
             )
             ),
