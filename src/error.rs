@@ -39,6 +39,9 @@ pub(crate) enum Error {
     },
     #[error("server at {address}: {message}")]
     Connection { address: String, message: String },
+    /// A database server has answered, but its certificate or its TLS is not acceptable.
+    #[error("server at {address}: {message}")]
+    Tls { address: String, message: String },
     /// Somebody listens there.
     #[error("server at {address}: no answer in time while {doing}")]
     Silent { address: String, doing: String },

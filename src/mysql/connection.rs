@@ -1,14 +1,17 @@
-//! The connection to a server: statements in, rows of text out. The only file that knows the driver crate.
+//! The connection to a server: statements in, rows of text out. The only module that knows the driver crate.
 //!
 //! Every connection has a time limit for each answer. A statement that carries a password is never shown.
+
+mod errors;
 
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use mysql::prelude::Queryable;
-use mysql::{ClientIdentity, Conn, DriverError, OptsBuilder, SslOpts, Value};
+use mysql::{ClientIdentity, Conn, OptsBuilder, SslOpts, Value};
 
+use self::errors::{classify, silent};
 use crate::error::{Error, Result};
 use crate::mysql::config::credentials::{Login, Secret};
 use crate::sys::limit::within;
@@ -263,70 +266,6 @@ fn to_text(value: Value) -> Option<String> {
     }
 }
 
-/// Errors by which a server says that it is full, before anyone is logged in: ER_CON_COUNT_ERROR,
-/// ER_USER_LIMIT_REACHED.
-const FULL: [u16; 2] = [1040, 1203];
-
-fn classify(error: mysql::Error, shown: &str, address: &Address) -> Error {
-    match error {
-        mysql::Error::MySqlError(error) if FULL.contains(&error.code) => Error::TooManyConnections(error.code),
-        mysql::Error::MySqlError(error) => Error::Sql {
-            statement: shown.to_owned(),
-            code: error.code,
-            message: error.message,
-        },
-        mysql::Error::DriverError(DriverError::UnknownAuthPlugin(plugin)) => Error::Sql {
-            statement: shown.to_owned(),
-            code: 0,
-            message: format!("the account requires authentication plugin {plugin}, which baton does not support"),
-        },
-        error if is_timeout(&error) => silent(address, shown),
-        // The driver's error is only that it could not bind for the other address family.
-        mysql::Error::DriverError(DriverError::CouldNotConnect(_))
-            if matches!(address, Address::Tcp { bind: Some(_), .. }) =>
-        {
-            Error::Connection {
-                address: address.to_string(),
-                message: format!("{shown}: no address of this host accepts the connection"),
-            }
-        }
-        // Its own form is one for developers.
-        mysql::Error::DriverError(error) => Error::Connection {
-            address: address.to_string(),
-            message: format!("{shown}: {error}"),
-        },
-        other => Error::Connection {
-            address: address.to_string(),
-            message: format!("{shown}: {other}"),
-        },
-    }
-}
-
-fn silent(address: &Address, doing: &str) -> Error {
-    Error::Silent {
-        address: address.to_string(),
-        doing: doing.to_owned(),
-    }
-}
-
-/// The driver hides the error of a socket in another one as long as it is connecting.
-fn is_timeout(error: &mysql::Error) -> bool {
-    use std::error::Error;
-    let io = if let mysql::Error::IoError(error) = error {
-        Some(error)
-    } else if let mysql::Error::CodecError(error) = error {
-        error.source().and_then(|source| source.downcast_ref())
-    } else {
-        None
-    };
-    io.is_some_and(|error: &std::io::Error| {
-        matches!(
-            error.kind(),
-            std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut
-        )
-    })
-}
-
 /// The text without this word, and without its beginning.
 fn without(text: String, word: &str) -> String {
     const TELLING: usize = 4;
@@ -361,25 +300,6 @@ mod tests {
             statement.without_secret("String 's3cre' is too long"),
             "String '***' is too long"
         );
-    }
-
-    #[test]
-    fn a_full_server_is_told_from_a_dead_one() {
-        let address = Address::Socket("/run/x.sock".into());
-        let full = mysql::Error::MySqlError(mysql::MySqlError {
-            state: "08004".to_owned(),
-            message: "Too many connections".to_owned(),
-            code: 1040,
-        });
-        assert!(matches!(
-            classify(full, "connecting", &address),
-            Error::TooManyConnections(1040)
-        ));
-        let gone = mysql::Error::IoError(std::io::Error::from(std::io::ErrorKind::ConnectionRefused));
-        assert!(matches!(
-            classify(gone, "connecting", &address),
-            Error::Connection { .. }
-        ));
     }
 
     #[test]

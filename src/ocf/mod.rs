@@ -252,6 +252,7 @@ impl Error {
             | Error::TooManyConnections(_)
             | Error::Sql { .. }
             | Error::Connection { .. }
+            | Error::Tls { .. }
             | Error::Silent { .. }
             | Error::Unexpected { .. }
             | Error::Kernel { .. }

@@ -57,7 +57,10 @@ pub(crate) fn remote_connection(config: &Config, node: &str, limit: Duration) ->
         .then_some(host.as_str());
     for address in attempts(&found, verified_name) {
         connection = Connection::open(&address, &login, deadline.remaining());
-        let is_silent = matches!(connection, Err(Error::Connection { .. } | Error::Silent { .. }));
+        let is_silent = matches!(
+            connection,
+            Err(Error::Connection { .. } | Error::Tls { .. } | Error::Silent { .. })
+        );
         if !is_silent || deadline.expired() {
             break;
         }

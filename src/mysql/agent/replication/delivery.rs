@@ -24,7 +24,7 @@ enum Delivery {
     Behind,
     /// Its server hangs, or the network does not lead there.
     Unreachable,
-    /// Its server runs but does not tell, for example because it has no free connection.
+    /// Its server runs but does not tell, for example because it has no free connection or a bad certificate.
     Unknown,
 }
 
