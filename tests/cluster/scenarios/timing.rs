@@ -16,6 +16,9 @@ macro_rules! incidents {
 const NOTE_INCIDENTS: Step = Shell(Primary, both(concat!(incidents!(), " >/run/incidents")));
 const NO_NEW_INCIDENT: Step = Shell(Primary, both(concat!(incidents!(), " | diff /run/incidents -")));
 
+/// The answer travels through Corosync, which forms a new ring after a stall. A second stall meanwhile would add to the first.
+const AWAIT_COROSYNC: Step = Shell(Primary, both("crmadmin --status {replica}"));
+
 const TIMEOUTS: &str = "corosync-cmapctl -g runtime.config.totem.token runtime.config.totem.consensus; \
     crm configure show db; systemctl show --property ExecStartPre corosync";
 const TOLERANT: &[Words] = &[
@@ -45,9 +48,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         script: &[
             NOTE_INCIDENTS,
             Stall(Primary, 5),
+            AWAIT_COROSYNC,
             Expect(APrimary),
             Expect(Whole),
             Stall(Replica, 5),
+            AWAIT_COROSYNC,
             Expect(APrimary),
             Expect(Whole),
             NO_NEW_INCIDENT,
