@@ -32,7 +32,7 @@ rpm:
 overrides:
   deb:
     depends: [corosync, pacemaker (>= 2.1.2), pacemaker-cli-utils]
-    recommends: [mariadb-server | virtual-mysql-server, openssh-client]
+    recommends: [mariadb-server | virtual-mysql-server, openssh-client, nftables]
   rpm:
     depends: [corosync, pacemaker >= 2.1.2, pacemaker-cli]
-    recommends: [mariadb-server, openssh-clients]
+    recommends: [mariadb-server, openssh-clients, nftables]
