@@ -75,6 +75,15 @@ fn semi_sync_ends_before_the_last_replica_is_stopped(lab: &Lab) {
         lab.monitor(N2);
         (lab.attribute(N2, "readable")? == "1").then_some(())
     });
+    let restart = lab.transition().stop(&[N2]).start(&[N2]);
+    for node in [N1, N2] {
+        restart.notify(node, "pre", "stop");
+    }
+    assert!(
+        lab.server(N1).semi_sync_enabled(),
+        "a parameter change announces that too"
+    );
+    assert_eq!(lab.attribute(N2, "readable").unwrap(), "1");
     let stop = lab.transition().stop(&[N2]);
     for node in [N1, N2] {
         stop.notify(node, "pre", "stop");

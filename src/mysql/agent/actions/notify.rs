@@ -148,8 +148,10 @@ fn before_stop(resource: &Resource<'_>) -> Result<()> {
     if notify.primary_now().is_none() {
         return resource.store.announce_stops(&[]);
     }
-    resource.store.announce_stops(notify.stops())?;
-    if notify.stops().iter().any(|node| node == resource.cluster.own_name()) {
+    // Not restarts: after a parameter change, Pacemaker announces one for each replica, and then only reloads it.
+    let stopped = notify.stopped();
+    resource.store.announce_stops(&stopped)?;
+    if stopped.iter().any(|node| node == resource.cluster.own_name()) {
         return resource.cluster.set_readable(false);
     }
     check_replicas(resource, &[])
