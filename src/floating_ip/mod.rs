@@ -48,6 +48,14 @@ pub(crate) fn present(like: IpAddr) -> Result<Vec<(IpAddr, u8)>> {
     Ok(entries.map(|entry| (entry.address.ip, entry.address.prefix)).collect())
 }
 
+/// The index of the interface that has this address; none if it is not on this machine.
+///
+/// # Errors
+/// When the kernel does not say.
+pub(crate) fn link_of(ip: IpAddr) -> Result<Option<u32>> {
+    Ok(monitor::copies(ip)?.first().map(|copy| copy.link))
+}
+
 /// The gateway of the default route, preferably for IPv4. A link-local one is of no use without its interface.
 ///
 /// # Errors

@@ -7,38 +7,41 @@ use crate::error::{Error, Result};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
-/// Works whether or not the table exists.
-const DELETE: &str = "table inet baton_hold\ndelete table inet baton_hold\n";
+/// The first two commands replace the table, whether or not it exists.
+const TABLE: &str = "table inet baton_hold\ndelete table inet baton_hold\nadd table inet baton_hold\n\
+    add set inet baton_hold ports { type inet_service; flags timeout; }\n\
+    add chain inet baton_hold input { type filter hook input priority filter; }\n\
+    add chain inet baton_hold forward { type filter hook forward priority filter; }\n";
+const RELEASE: &str = "flush chain inet baton_hold input\ndelete chain inet baton_hold input\n";
 const LIMIT: Duration = Duration::from_secs(5);
 
 /// Ends when it is dropped. If this process is killed, the kernel ends it.
+///
+/// Until it expires, a node that forwards packets also does not send those for a departed address back into their network. Two such
+/// nodes would pass them back and forth, and the resulting ICMP error would fail the client's attempt.
 pub(crate) struct Hold(());
 
 impl Hold {
-    pub(crate) fn new(addresses: &[IpAddr], port: u16, longest: Duration) -> Result<Hold> {
+    /// Each address comes with the index of its interface.
+    pub(crate) fn new(addresses: &[(IpAddr, u32)], port: u16, longest: Duration) -> Result<Hold> {
         nft(&rules(addresses, port, longest)).map(Hold)
     }
 }
 
 impl Drop for Hold {
     fn drop(&mut self) {
-        let _ = nft(DELETE);
+        let _ = nft(RELEASE);
     }
 }
 
-fn rules(addresses: &[IpAddr], port: u16, longest: Duration) -> String {
-    let mut rules = format!(
-        "{DELETE}add table inet baton_hold\n\
-         add set inet baton_hold ports {{ type inet_service; flags timeout; }}\n\
-         add element inet baton_hold ports {{ {port} timeout {}s }}\n\
-         add chain inet baton_hold input {{ type filter hook input priority filter; }}\n",
-        longest.as_secs()
-    );
-    for ip in addresses {
+fn rules(addresses: &[(IpAddr, u32)], port: u16, longest: Duration) -> String {
+    let seconds = longest.as_secs();
+    let mut rules = format!("{TABLE}add element inet baton_hold ports {{ {port} timeout {seconds}s }}\n");
+    for (ip, link) in addresses {
         let family = if ip.is_ipv4() { "ip" } else { "ip6" };
-        rules += &format!(
-            "add rule inet baton_hold input {family} daddr {ip} tcp dport @ports tcp flags & (syn | ack) == syn drop\n"
-        );
+        let rule = format!("{family} daddr {ip} tcp dport @ports tcp flags & (syn | ack) == syn drop");
+        rules += &format!("add rule inet baton_hold input {rule}\n");
+        rules += &format!("add rule inet baton_hold forward iif {link} oif {link} {rule}\n");
     }
     rules
 }
@@ -74,7 +77,7 @@ mod tests {
         let _server = TcpListener::bind("[::]:3306").unwrap();
         let connect = |ip: IpAddr, limit| TcpStream::connect_timeout(&SocketAddr::new(ip, 3306), limit);
         let [v4, v6, other]: [IpAddr; 3] = ["127.0.0.2", "::1", "127.0.0.1"].map(|ip| ip.parse().unwrap());
-        let hold = Hold::new(&[v4, v6], 3306, Duration::from_secs(600)).unwrap();
+        let hold = Hold::new(&[(v4, 1), (v6, 1)], 3306, Duration::from_secs(600)).unwrap();
         connect(other, LIMIT).unwrap();
         for ip in [v4, v6] {
             let error = connect(ip, Duration::from_millis(50)).unwrap_err();
@@ -82,7 +85,7 @@ mod tests {
         }
         drop(hold);
         connect(v4, LIMIT).unwrap();
-        std::mem::forget(Hold::new(&[v4], 3306, Duration::from_secs(1)).unwrap());
+        std::mem::forget(Hold::new(&[(v4, 1)], 3306, Duration::from_secs(1)).unwrap());
         connect(v4, LIMIT * 10).unwrap();
     }
 }

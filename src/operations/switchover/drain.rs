@@ -66,12 +66,7 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
     if !context.is_primary(&context.own_name) || context.score(to).is_none_or(|score| score < 0) {
         return Err(Error::State("the cluster has changed in the meantime".to_owned()));
     }
-    let addresses = Vec::from_iter(
-        context
-            .addresses()
-            .iter()
-            .filter_map(|it| it.parameters.get("ip")?.parse().ok()),
-    );
+    let addresses = local_addresses(context)?;
     let _guard = SignalGuard::new()?;
     let notice = Notice::give(&context.resource.id)?;
     // The successor's history counts the pause from Pacemaker's log of this.
@@ -86,7 +81,7 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
     let began = Instant::now();
     let interrupted = drain.run(Deadline::after(FINISH))?;
     context.configuration = Configuration::ask(&context.tools)?;
-    let has_left = || Ok((!addresses.iter().copied().any(is_here) && drain.is_demoted()).then_some(()));
+    let has_left = || Ok((!addresses.iter().any(is_here) && drain.is_demoted()).then_some(()));
     if raise_score(context, to)? && Deadline::after(LEAVE).poll("the demotion", STEP, has_left).is_ok() {
         notice.into_iter().for_each(Notice::keep_for_older_snapshots);
     }
@@ -96,8 +91,21 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
     })
 }
 
-fn is_here(ip: IpAddr) -> bool {
-    floating_ip::present(ip).is_ok_and(|own| own.iter().any(|(own, _)| *own == ip))
+/// The primary's virtual IPs that are on this node, each with its interface.
+fn local_addresses(context: &ClusterContext) -> Result<Vec<(IpAddr, u32)>> {
+    let mut addresses = Vec::new();
+    for resource in context.addresses() {
+        if let Some(Ok(ip)) = resource.parameters.get("ip").map(|ip| ip.parse())
+            && let Some(link) = floating_ip::link_of(ip)?
+        {
+            addresses.push((ip, link));
+        }
+    }
+    Ok(addresses)
+}
+
+fn is_here((ip, _): &(IpAddr, u32)) -> bool {
+    floating_ip::link_of(*ip).is_ok_and(|link| link.is_some())
 }
 
 /// Makes `baton serve` tell load balancers to send no new connections, until it is dropped.

@@ -11,7 +11,7 @@ const OPEN_TRANSACTION: Words = both("BEGIN; INSERT INTO app.writes VALUES (4200
 /// The open transaction keeps the command in its drain.
 const KILL_WHILE_HOLDING: Words = both(
     "baton switchover {replica} --yes & \
-     timeout 60 sh -c 'until nft list table inet baton_hold; do sleep 0.05; done' >/dev/null 2>&1 && kill -KILL $!",
+     timeout 60 sh -c 'until nft list chain inet baton_hold input; do sleep 0.05; done' >/dev/null 2>&1 && kill -KILL $!",
 );
 
 pub(super) const SCENARIOS: &[Scenario] = &[
@@ -43,7 +43,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Drained(Replica, "standby {replica} --yes"),
             Expect(APrimary),
             Baton(Replica, "unstandby {replica}"),
-            Cluster("! nft list table inet baton_hold && ! ssh {replica} nft list table inet baton_hold"),
+            Cluster("! nft list chain inet baton_hold input && ! ssh {replica} nft list chain inet baton_hold input"),
         ],
     },
     Scenario {
