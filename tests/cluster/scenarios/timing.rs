@@ -7,14 +7,16 @@ use crate::script::Expect::{APrimary, Prints, Whole};
 use crate::script::Step::{self, Baton, Cluster, Expect, Shell, Stall};
 use crate::script::Who::{Primary, Replica};
 
-/// The process IDs of the server, and the number of promotions, fencings and lost nodes in the log.
+/// The process IDs of the server, and the number of epochs, demotions, fencings and lost nodes in the log. Promote operations do
+/// not count: after a reload, Pacemaker may repeat one on the running primary.
 macro_rules! incidents {
     () => {
-        "{ pgrep -x 'mariadbd|mysqld'; grep -cE 'promote operation|targeting|state is now lost' /var/log/pacemaker/pacemaker.log; }"
+        "{ pgrep -x 'mariadbd|mysqld'; \
+         grep -cE 'epoch [0-9]+ opens|demote operation|phase close|targeting|state is now lost' /var/log/pacemaker/pacemaker.log; }"
     };
 }
-const NOTE_INCIDENTS: Step = Shell(Primary, both(concat!(incidents!(), " >/run/incidents")));
-const NO_NEW_INCIDENT: Step = Shell(Primary, both(concat!(incidents!(), " | diff /run/incidents -")));
+pub(super) const NOTE_INCIDENTS: Step = Shell(Primary, both(concat!(incidents!(), " >/run/incidents")));
+pub(super) const NO_NEW_INCIDENT: Step = Shell(Primary, both(concat!(incidents!(), " | diff /run/incidents -")));
 
 /// The answer travels through Corosync, which forms a new ring after a stall. A second stall meanwhile would add to the first.
 const AWAIT_COROSYNC: Step = Shell(Primary, both("crmadmin --status {replica}"));
