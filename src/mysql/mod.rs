@@ -102,13 +102,13 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             host.note_result(FailedAction::Promote, &result);
             result
         }
-        Action::Demote => {
-            let outcome = host.with_demotion_hooks(|| actions::demote::run(&resource))?;
-            best_effort("add the last promotion to the history", host.note_short_epoch());
-            best_effort("record the status of the events", host.record_events().map(drop));
-            Ok(outcome)
-        }
+        Action::Demote => demote(&host),
         Action::Notify => {
+            if actions::undemoted::must_demote_itself(&resource) {
+                log::info("Pacemaker takes this primary for a replica and is about to replace it: demoting it now");
+                best_effort("prepare the demotion", actions::unreadable::before_demotion(&host));
+                demote(&host).map(drop)?;
+            }
             let outcome = actions::unreadable::notify(&host);
             match context.notify.moment {
                 Some(Moment::PostPromote) => host.run_due_hook(),
@@ -120,6 +120,13 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         Action::ReloadAgent => actions::reload::run(&resource),
         Action::ValidateAll | Action::Stop | Action::MetaData => Ok(Outcome::SUCCESS),
     }
+}
+
+fn demote(host: &Host<'_>) -> Result<Outcome> {
+    let outcome = host.with_demotion_hooks(|| actions::demote::run(&host.resource()))?;
+    best_effort("add the last promotion to the history", host.note_short_epoch());
+    best_effort("record the status of the events", host.record_events().map(drop));
+    Ok(outcome)
 }
 
 fn start(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome> {

@@ -80,6 +80,7 @@ fn hooks_through_switchovers_and_failovers() {
         .replace(hooks.map(|hook| (hook, path.clone())).to_vec());
     check(&it, a_reload_and_a_repeated_promotion_run_no_hook);
     check(&it, a_switchover_runs_all_four_in_order);
+    check(&it, a_promotion_without_a_demotion_runs_all_four_too);
     check(&it, a_vetoed_switchover_is_reverted_even_if_every_node_vetoes);
     check(&it, after_a_crash_every_veto_counts_until_the_hook_relents);
 }
@@ -107,6 +108,22 @@ fn a_switchover_runs_all_four_in_order(it: &Hooked) {
         "{env}"
     );
     assert!(!env.contains("OCF_") && !env.contains("HA_"), "{env}");
+}
+
+/// After a reload, Pacemaker takes the primary for a replica.
+fn a_promotion_without_a_demotion_runs_all_four_too(it: &Hooked) {
+    for (from, to) in [(N2, N1), (N1, N2)] {
+        it.lab.primary.set(None);
+        it.lab.transition().promote(to).carry_out();
+        it.lab.await_rejoined(from, to);
+        let (from, to) = (NAMES[from], NAMES[to]);
+        it.ran(&[
+            &format!("pre-demote {from} to={to} yes read_only=0"),
+            &format!("post-demote {from} to={to} yes read_only=1"),
+            &format!("pre-promote {to} from={from} read_only=1"),
+            &format!("post-promote {to} from={from} read_only=0"),
+        ]);
+    }
 }
 
 fn a_vetoed_switchover_is_reverted_even_if_every_node_vetoes(it: &Hooked) {

@@ -36,6 +36,7 @@ mod on_mariadb;
 mod parallel;
 mod power_loss;
 mod received;
+mod reload;
 mod repaired;
 mod restored;
 mod rows;

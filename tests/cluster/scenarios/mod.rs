@@ -29,6 +29,7 @@ mod pair;
 mod partition;
 mod purged;
 mod rebuild;
+mod reload;
 mod restart;
 mod status;
 mod timing;
@@ -125,6 +126,7 @@ const TOPICS: &[&[Scenario]] = &[
     pair::SCENARIOS,
     isolation::SCENARIOS,
     timing::SCENARIOS,
+    reload::SCENARIOS,
     voter::SCENARIOS,
     upgrade::SCENARIOS,
     upgrade::WITH_OLD_BUILD,

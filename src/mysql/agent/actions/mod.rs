@@ -7,5 +7,6 @@ pub(crate) mod promote;
 pub(crate) mod reload;
 pub(crate) mod start;
 pub(crate) mod stop;
+pub(crate) mod undemoted;
 pub(crate) mod unreadable;
 pub(crate) mod validate;

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use super::undemoted::has_ended;
 use crate::error::{Error, Result};
 use crate::mysql::agent::replication::{ackers, acknowledge, follow};
 use crate::mysql::agent::resource::Resource;
@@ -38,6 +39,10 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
 /// is off or demoted by now, so no more confirmed transactions can arrive.
 fn report_position(resource: &Resource<'_>) -> Result<()> {
     let epoch = resource.cluster.epoch()?;
+    // The report would be out of date when the epoch really ends. Without one, a promotion asks this node's server.
+    if epoch.as_ref().is_some_and(|epoch| !has_ended(resource, epoch)) {
+        return resource.cluster.withdraw_position();
+    }
     match position(resource, epoch.as_ref()) {
         Ok((position, number)) => resource.cluster.report_position(&PositionReport {
             epoch: epoch.map_or(0, |epoch| epoch.number),
@@ -171,7 +176,7 @@ fn check_replicas(resource: &Resource<'_>, stopped: &[String]) -> Result<()> {
 }
 
 /// A restored old configuration often moves the primary: the epoch must be right before that.
-fn before_demotion(resource: &Resource<'_>) -> Result<()> {
+pub(super) fn before_demotion(resource: &Resource<'_>) -> Result<()> {
     // The successor's history counts the downtime from this line.
     for node in resource.context.notify.demoted() {
         log::info(&format!("Pacemaker is demoting {node}"));

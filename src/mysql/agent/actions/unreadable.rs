@@ -63,6 +63,13 @@ pub(crate) fn notify(host: &Host<'_>) -> Result<Outcome> {
     outcome
 }
 
+/// The same for a demotion that no notification announced.
+pub(crate) fn before_demotion(host: &Host<'_>) -> Result<()> {
+    let result = super::notify::before_demotion(&host.resource());
+    restore_epoch(host);
+    result
+}
+
 fn blocking_option(host: &Host<'_>) -> Option<Error> {
     if !host.is_marked(BLOCKED, "yes").unwrap_or(false) {
         return None;

@@ -160,9 +160,20 @@ fn ask_servers(
     Ok(nodes.iter().filter_map(report).collect())
 }
 
-/// Pacemaker says that the former primary is off. One short question finds a fencing device that switched off something else.
+/// Pacemaker says that the former primary is off, or a replica. One short question finds a fencing device that switched off
+/// something else, or a primary that was never demoted.
 fn former_serves(resource: &Resource<'_>, epoch: Option<&Epoch>, survivors: &[String]) -> bool {
     let former = epoch.map(|epoch| &epoch.node);
-    let former = former.filter(|node| *node != resource.cluster.own_name() && !survivors.contains(node));
-    former.is_some_and(|node| resource.cluster.ask(node, FORMER).is_ok_and(|server| !server.read_only))
+    let Some(former) = former.filter(|node| *node != resource.cluster.own_name()) else {
+        return false;
+    };
+    let survives = survivors.contains(former);
+    if survives && resource.context.notify.demoted().contains(former) {
+        return false;
+    }
+    let limit = if survives { ASK } else { FORMER };
+    resource
+        .cluster
+        .ask(former, limit)
+        .is_ok_and(|server| !server.read_only)
 }

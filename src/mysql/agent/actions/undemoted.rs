@@ -1,0 +1,53 @@
+//! A primary that Pacemaker takes for a replica. Pacemaker records a reload as a start, so until the next monitor it may
+//! promote any node, or stop the primary, without a demotion.
+
+use std::time::Duration;
+
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::state::{Epoch, Liveness, Role};
+use crate::ocf::notify::Moment;
+
+/// How long the primary may take to answer one question.
+const ASK: Duration = Duration::from_secs(1);
+/// How long a replica waits for the primary to demote itself, or to answer.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+/// Whether this node is the primary, and this notification announces its replacement without a demotion.
+pub(crate) fn must_demote_itself(resource: &Resource<'_>) -> bool {
+    let (notify, own_name) = (&resource.context.notify, resource.cluster.own_name());
+    let is_replaced = match notify.moment {
+        Some(Moment::PrePromote) => !notify.promotes(own_name),
+        // Not a restart, which Pacemaker also announces for a reload.
+        Some(Moment::PreStop) => notify.stopped().iter().any(|node| node == own_name),
+        _ => false,
+    };
+    let is_demoted = notify.demoted().iter().any(|node| node == own_name);
+    is_replaced && !is_demoted && notify.primary_now().is_none() && runs_as_primary(resource)
+}
+
+/// Before a promotion: whether the epoch's primary has stopped accepting writes.
+pub(super) fn has_ended(resource: &Resource<'_>, epoch: &Epoch) -> bool {
+    let (notify, primary) = (&resource.context.notify, &epoch.node);
+    if !notify.survivors().contains(primary) || notify.demoted().contains(primary) {
+        return true;
+    }
+    if primary == resource.cluster.own_name() {
+        return !runs_as_primary(resource);
+    }
+    let is_promoted_again = notify.promotes(primary);
+    let ended = resource.wait("the former primary to be read-only", PATIENCE, || {
+        Ok(match resource.cluster.ask(primary, ASK) {
+            Ok(server) if server.read_only => Some(true),
+            Ok(_) if is_promoted_again => Some(false),
+            // Its server has crashed, or its demotion killed it.
+            Err(_) if !is_promoted_again => Some(true),
+            Ok(_) | Err(_) => None,
+        })
+    });
+    ended.unwrap_or(false)
+}
+
+fn runs_as_primary(resource: &Resource<'_>) -> bool {
+    let is_primary = resource.store.record().is_ok_and(|record| record.role == Role::Primary);
+    is_primary && !matches!(resource.server.liveness(), Ok(Liveness::Absent))
+}
