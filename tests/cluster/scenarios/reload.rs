@@ -1,35 +1,48 @@
 //! Pacemaker records a reload as a start. A transition that it calculates before the next monitor has no primary.
 
+use lab::family::both;
+
 use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
 use super::{MARIADB, MYSQL_8_4, Scenario, release, test};
-use crate::script::Expect::{PrimaryOn, Whole};
-use crate::script::Step::{self, Cluster, Expect};
-use crate::script::Who::Replica;
+use crate::script::Expect::{PrimaryOn, Prints, Whole};
+use crate::script::Step::{self, Cluster, Expect, Shell, Write};
+use crate::script::Who::{Primary, Replica};
 
-/// Each change of an attribute makes Pacemaker calculate a new transition.
-const CHANGE_AMID_TRANSITIONS: Step = Cluster(
-    "crm_resource --resource db --set-parameter max_lag --parameter-value 77s && \
-     for value in $(seq 25); do attrd_updater --name busy --update $value; sleep 0.02; done && \
-     attrd_updater --name busy --delete",
+/// Without the primary's monitor, that moment lasts until the next transition.
+const DISABLE_MONITOR: Step = Shell(
+    Primary,
+    both(
+        "cibadmin --query --xpath '//op[@id=\"db-monitor-1s\"]' >/run/monitor.xml && \
+         cibadmin --modify --xml-text '<op id=\"db-monitor-1s\" enabled=\"false\"/>'",
+    ),
 );
-const CHANGE_AND_MOVE: Step = Cluster(
-    "crm_resource --resource db --delete-parameter max_lag && \
-     crm_resource --move --resource db-clone --promoted --node {replica}",
+const ENABLE_MONITOR: Step = Shell(
+    Primary,
+    both("cibadmin --replace --scope resources --xml-file /run/monitor.xml"),
 );
+const PRIMARIES: &str = "echo primaries: $(crm_mon --output-as xml | grep --count 'id=\"db\".* role=\"Promoted\"')";
+/// Does not wait for "primaries: 0": any other change of the CIB ends that state.
+const RELOADING: Step = Write(1);
 
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "reloaded-and-moved",
-    story: "a parameter changes on a busy cluster, and again just before crm_resource moves the primary",
+    story: "after a parameter change, Pacemaker promotes the primary again, and after the next one another node",
     runs: &[test(MARIADB, 2), release(MYSQL_8_4, 3)],
     bound: 5,
     script: &[
         NOTE_INCIDENTS,
-        CHANGE_AMID_TRANSITIONS,
-        Expect(Whole),
+        DISABLE_MONITOR,
+        Cluster("crm_resource --resource db --set-parameter max_lag --parameter-value 77s"),
+        RELOADING,
+        Cluster("attrd_updater --name transition --update 1"),
+        Expect(Prints(Primary, PRIMARIES, &[both("primaries: 1")])),
         NO_NEW_INCIDENT,
-        CHANGE_AND_MOVE,
+        Cluster("crm_resource --resource db --delete-parameter max_lag"),
+        RELOADING,
+        Cluster("crm_resource --move --resource db-clone --promoted --node {replica}"),
         Expect(PrimaryOn(Replica)),
+        ENABLE_MONITOR,
         Expect(Whole),
-        Cluster("crm_resource --clear --resource db-clone"),
+        Cluster("crm_resource --clear --resource db-clone && attrd_updater --name transition --delete"),
     ],
 }];

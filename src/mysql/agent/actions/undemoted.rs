@@ -9,7 +9,7 @@ use crate::ocf::notify::Moment;
 
 /// How long the primary may take to answer one question.
 const ASK: Duration = Duration::from_secs(1);
-/// How long a replica waits for the primary to demote itself, or to answer.
+/// How long a primary that is promoted again is asked. A replica without a report acknowledges only after its next monitor.
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Whether this node is the primary, and this notification announces its replacement without a demotion.
@@ -34,17 +34,13 @@ pub(super) fn has_ended(resource: &Resource<'_>, epoch: &Epoch) -> bool {
     if primary == resource.cluster.own_name() {
         return !runs_as_primary(resource);
     }
-    let is_promoted_again = notify.promotes(primary);
-    let ended = resource.wait("the former primary to be read-only", PATIENCE, || {
-        Ok(match resource.cluster.ask(primary, ASK) {
-            Ok(server) if server.read_only => Some(true),
-            Ok(_) if is_promoted_again => Some(false),
-            // Its server has crashed, or its demotion killed it.
-            Err(_) if !is_promoted_again => Some(true),
-            Ok(_) | Err(_) => None,
-        })
-    });
-    ended.unwrap_or(false)
+    let is_read_only = || resource.cluster.ask(primary, ASK).ok().map(|server| server.read_only);
+    if !notify.promotes(primary) {
+        // Without an answer, its server has crashed, or its demotion killed it.
+        return is_read_only().unwrap_or(true);
+    }
+    let answer = resource.wait("an answer from the primary", PATIENCE, || Ok(is_read_only()));
+    answer.unwrap_or(false)
 }
 
 fn runs_as_primary(resource: &Resource<'_>) -> bool {
