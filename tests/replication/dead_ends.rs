@@ -2,7 +2,7 @@
 
 use mysql::prelude::Queryable;
 use nix::fcntl::{Flock, FlockArg};
-use support::family::family;
+use support::family::{family, version};
 use support::server::SOON;
 use support::{check, eventually};
 
@@ -28,6 +28,9 @@ fn repair_beside_a_primary() {
     check(&lab, errant_maintenance_is_removed_from_the_history);
     check(&lab, a_repair_checks_again_once_it_has_the_lock);
     check(&lab, a_duplicate_row_is_found_in_a_long_relay_log);
+    if !is_mariadb() && !version().starts_with("8.0.") {
+        check(&lab, a_duplicate_row_is_found_under_a_tagged_gtid);
+    }
     check(&lab, a_memory_table_is_named_as_the_cause);
 }
 
@@ -90,6 +93,21 @@ fn a_duplicate_row_is_found_in_a_long_relay_log(lab: &Lab) {
     }
     repair(lab, 0);
     assert_eq!(lab.same_rows(&[N1, N2])[&9], 9);
+}
+
+/// The first tagged transaction is executed, and too large to be read past.
+fn a_duplicate_row_is_found_under_a_tagged_gtid(lab: &Lab) {
+    let large = "INSERT INTO app.large VALUES (2, REPEAT('x', 2000000))";
+    lab.sql(N1, &format!("SET gtid_next='AUTOMATIC:import'; {large}"));
+    write_unlogged(lab, N2, "INSERT INTO app.t VALUES (10, 0)");
+    lab.sql(
+        N1,
+        "SET gtid_next='AUTOMATIC:import'; INSERT INTO app.t VALUES (10, 10)",
+    );
+    lab.write(N1, 11);
+    lab.await_applier(N2, "No");
+    repair(lab, 0);
+    assert_eq!(lab.same_rows(&[N1, N2])[&10], 10);
 }
 
 fn a_memory_table_is_named_as_the_cause(lab: &Lab) {

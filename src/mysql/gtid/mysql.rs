@@ -102,11 +102,8 @@ impl GtidSet {
         read(text).map_err(|part| not_a_set(part, text))
     }
 
-    pub(crate) fn single(uuid: u128, number: u64) -> GtidSet {
-        let source = Source {
-            uuid: Uuid(uuid),
-            tag: None,
-        };
+    pub(crate) fn single(uuid: u128, tag: Option<String>, number: u64) -> GtidSet {
+        let source = Source { uuid: Uuid(uuid), tag };
         let interval = Interval {
             first: number,
             last: number,

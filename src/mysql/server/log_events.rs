@@ -3,6 +3,7 @@
 
 mod outline;
 mod sample;
+mod tagged;
 
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};
@@ -203,9 +204,11 @@ impl Event {
             }])),
             MYSQL_GTID => Position::from(GtidSet::single(
                 u128::from_be_bytes(self.field(HEADER + 1)?),
+                None,
                 u64::from_le_bytes(self.field(HEADER + 17)?),
             )),
-            MYSQL_ANONYMOUS_GTID | MYSQL_TAGGED_GTID => Position::default(),
+            MYSQL_TAGGED_GTID => Position::from(tagged::gtid(&self.bytes[HEADER..]).unwrap_or_default()),
+            MYSQL_ANONYMOUS_GTID => Position::default(),
             _ => return None,
         };
         Some(Transaction {

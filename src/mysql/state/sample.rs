@@ -27,7 +27,7 @@ pub(crate) struct LogEnd {
 /// A transaction in a log file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Transaction {
-    /// Empty if the GTID is anonymous or tagged.
+    /// Empty if the GTID is anonymous.
     pub(crate) gtid: Position,
     pub(crate) server_id: u32,
     pub(crate) offset: u64,
