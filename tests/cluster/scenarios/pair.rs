@@ -272,6 +272,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         runs: &[release(MARIADB, 2)],
         bound: 25,
         script: &[
+            FENCED_NODES_STAY_OFF,
             Hit(Replica, PowerOff),
             Write(1),
             Hit(Primary, PowerOff),
@@ -281,6 +282,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Hit(Primary, PowerOn),
             Expect(APrimary),
             CleanUp,
+            FENCED_NODES_REBOOT,
         ],
     },
 ];

@@ -212,7 +212,7 @@ pub(super) fn check_loss_of_the_sender(nodes: &Nodes, inbox: &Inbox<'_>) {
     nodes.run_on_n1(&format!("baton switchover {other} --yes; true"));
     nodes.until(
         other,
-        &format!("baton status && baton history 1 | grep -A 1 '{other}  ' | grep ' ms  '"),
+        &format!("baton status && baton history 1 | grep -A 1 '{other}  ' | grep -E '[0-9] m?s  '"),
     );
     inbox.webhook.behave(Behaviour::Fail);
     nodes.run_on_n1(&format!("baton switchover {sender} --yes"));
