@@ -70,10 +70,15 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 "the applier is waiting for a lock",
                 r#""outcome":"lossless""#,
             ])),
+            // A server that was only killed may be back, and primary again, before a replica's monitor restores its score.
+            FENCED_NODES_STAY_OFF,
             Measure,
-            Hit(Primary, Kill),
+            Hit(Primary, PowerOff),
             Expect(NewPrimary),
+            CleanUp,
             Leave,
+            FENCED_NODES_REBOOT,
+            Hit(Primary, PowerOn),
         ],
     },
     Scenario {
