@@ -223,6 +223,16 @@ number means seconds.
 <shortdesc lang="en">Timeout for an unresponsive server</shortdesc>
 <content type="string" default="3s"/>
 </parameter>
+<parameter name="connectivity_check" required="0" reloadable="1">
+<longdesc lang="en">
+IP address of a host in the clients' network that answers ping; baton setup sets the default gateway. Each monitor pings it.
+A node that has had no reply for 5 s is stopped if its peer is writable and has had every reply for 10 s. It then stays
+read-only until it has had replies for 10 s. If neither node gets a reply, both continue. The monitor's interval must be at
+most 2 s.
+</longdesc>
+<shortdesc lang="en">Host that a serving node must reach</shortdesc>
+<content type="string" default=""/>
+</parameter>
 <parameter name="write_timeout" required="0" reloadable="1">
 <longdesc lang="en">
 Each monitor of a writable node writes one row that is not replicated. If the write does not finish within this time, the

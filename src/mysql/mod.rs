@@ -98,6 +98,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             let result = host.with_promotion_hook(|| actions::unreadable::promote(&host));
             if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
                 best_effort("remember the promotion for the history", host.mark_promoted());
+                best_effort("tell the connectivity check", host.keep_role_until_reconnected());
             }
             host.note_result(FailedAction::Promote, &result);
             result
@@ -143,6 +144,9 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
     if context.probe && context.promotable {
         best_effort("answer a request for a copy", reseed::give::answer(context));
         best_effort("answer a request for a check", admin::options::answer(context, config));
+    }
+    if !context.probe {
+        best_effort("run the connectivity check", host.check_connectivity());
     }
     let outcome = actions::unreadable::monitor(host);
     best_effort("add the last promotion to the history", host.note_promotion());

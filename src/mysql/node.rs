@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::config::credentials::Login;
+use super::decide::connectivity::Connectivity;
 use super::decide::start::Recovery;
 use super::gtid::Position;
 use super::state::{
@@ -75,6 +76,8 @@ pub(crate) trait ClusterState {
     fn ask(&self, node: &str, limit: Duration) -> Result<Server>;
     /// Where servers of this resource run; none where this part of the cluster has no quorum.
     fn running(&self) -> Result<Option<Running>>;
+    /// Whether this node reaches the clients' network, as of its last monitor.
+    fn connectivity(&self) -> Connectivity;
 
     /// The last epoch; none when nobody was promoted yet, and without a cluster.
     fn epoch(&self) -> Result<Option<Epoch>>;

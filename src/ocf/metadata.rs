@@ -95,9 +95,13 @@ mod tests {
             kind: match param.kind {
                 Kind::Integer | Kind::Port => "integer",
                 Kind::Boolean => "boolean",
-                Kind::Text | Kind::Path | Kind::Time | Kind::Choice(_) | Kind::BooleanOr(_) | Kind::Assignments => {
-                    "string"
-                }
+                Kind::Text
+                | Kind::Path
+                | Kind::Ip
+                | Kind::Time
+                | Kind::Choice(_)
+                | Kind::BooleanOr(_)
+                | Kind::Assignments => "string",
             },
             // An older name has no default of its own, or it would override the new one.
             default: if name == param.name {

@@ -21,6 +21,7 @@ pub(crate) enum Kind {
     Time,
     Choice(&'static [&'static str]),
     Port,
+    Ip,
     /// `n1=10.0.0.1 n2=10.0.0.2`, see [`assignments`].
     Assignments,
 }
@@ -75,6 +76,7 @@ impl Param {
             Kind::Time => parse_time(value).is_some(),
             Kind::Choice(words) => words.contains(&value),
             Kind::Port => value.parse::<u16>().is_ok_and(|port| port != 0),
+            Kind::Ip => value.parse::<std::net::IpAddr>().is_ok(),
             Kind::Assignments => assignments(value).all(|(name, value)| !name.is_empty() && !value.is_empty()),
         };
         if fine {
@@ -93,6 +95,7 @@ impl Param {
             Kind::Time => "must be a duration such as 500ms, 5s or 2min".to_owned(),
             Kind::Choice(words) => format!("must be one of: {}", words.join(", ")),
             Kind::Port => "must be a port, 1 to 65535".to_owned(),
+            Kind::Ip => "must be an IP address".to_owned(),
             Kind::Assignments => "must be a list of node=address".to_owned(),
         }
     }

@@ -120,9 +120,10 @@ fn build(
     if !problems.is_empty() {
         return Ok(refuse(&problems));
     }
+    let servers = spec.database_nodes().to_vec();
     let reachable = |ip| {
-        let mut nodes = session.nodes.iter();
-        nodes.try_for_each(|node| session::query(node, &Task::CheckConnectivity(ip)))
+        let mut nodes = servers.iter();
+        nodes.try_for_each(|node| session::query(session.node(node)?, &Task::CheckConnectivity(ip)))
     };
     spec.connectivity = spec.connectivity.resolve(reachable).during("--connectivity-check")?;
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();

@@ -1,4 +1,4 @@
-//! The address by which a node of a two-node cluster tells that it has lost its own network, and not its peer.
+//! The address by which a node tells that it has lost its own network.
 
 use std::net::IpAddr;
 use std::str::FromStr;
@@ -6,6 +6,9 @@ use std::str::FromStr;
 use crate::error::{Error, Result};
 use crate::floating_ip;
 use crate::sys::ping;
+
+/// The database agents' parameter.
+pub(super) const PARAMETER: &str = "connectivity_check";
 
 /// The value of `--connectivity-check`, and what becomes of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,13 +54,11 @@ impl Connectivity {
         }
     }
 
-    /// For the plan of a cluster with fence devices.
+    /// For the plan.
     pub(super) fn describe(&self) -> Option<String> {
-        const RISK: &str = "a primary that loses its network can power off the healthy replica";
+        const RISK: &str = "a primary that loses its network may keep its role, and serve nobody";
         match self {
-            Connectivity::Address(ip) => Some(format!(
-                "If the nodes lose contact, one that cannot ping {ip} lets the other one fence first."
-            )),
+            Connectivity::Address(ip) => Some(format!("A node that can ping {ip} takes over from one that cannot.")),
             Connectivity::Off => Some(format!("Without a connectivity check, {RISK}.")),
             Connectivity::Unavailable(reason) => Some(format!(
                 "There is NO connectivity check ({reason}), so {RISK}. Add --connectivity-check IP, with a host in the \

@@ -55,8 +55,8 @@ pub(crate) struct SetupOptions {
     /// Use no fence device: after a node is lost, failover waits for `baton confirm-off`
     #[arg(long, conflicts_with_all = ["fence", "fence_file"])]
     pub(super) without_fencing: bool,
-    /// With two nodes: a host that answers ping, so that a node which has lost its network loses the fencing race. Default: the gateway; a running cluster keeps its setting
-    #[arg(long, value_name = "IP|gateway|off", conflicts_with_all = ["adopt", "witness", "sbd", "without_fencing"])]
+    /// A host that answers ping: a node that cannot reach it gives up the primary role, and loses a fencing race. Default: the gateway; a running cluster keeps its setting
+    #[arg(long, value_name = "IP|gateway|off", conflicts_with = "adopt")]
     connectivity_check: Option<Connectivity>,
     /// An address or network that may connect to the database, or "all"; repeatable. Default: whoever can connect today; with --provider, only from private networks
     #[arg(long, value_name = "IP[/PREFIX]")]
@@ -185,19 +185,15 @@ impl SetupOptions {
         let is_new = matches!(spec.mode, Mode::Create) || is_manual && spec.fences_automatically();
         // An isolated node cannot reach a cloud's API either.
         let has_default = is_new && spec.cloud.fencing.is_none();
-        match (&self.connectivity_check, spec.nodes.len()) {
-            (Some(Connectivity::Address(ip)), _) if spec.vips.ips().contains(ip) => Err(Error::parameter(
+        match &self.connectivity_check {
+            Some(Connectivity::Address(ip)) if spec.vips.ips().contains(ip) => Err(Error::parameter(
                 "--connectivity-check",
                 &ip.to_string(),
                 "a host outside the cluster, not a virtual IP",
             )),
-            (Some(given), 2) => Ok(given.clone()),
-            (Some(_), _) => Err(Error::State(
-                "--connectivity-check is for two nodes: with more, a node that loses its network has no quorum"
-                    .to_owned(),
-            )),
-            (None, 2) if has_default => Ok(Connectivity::Automatic),
-            (None, _) => Ok(Connectivity::Unchanged),
+            Some(given) => Ok(given.clone()),
+            None if has_default => Ok(Connectivity::Automatic),
+            None => Ok(Connectivity::Unchanged),
         }
     }
 

@@ -11,9 +11,10 @@ use crate::report::{Report, median, millis};
 use crate::scenarios::{self, Scenario};
 
 /// The targets with the default profile: the scenario, the number of nodes, and the clients' longest pause in milliseconds.
-const TARGETS: [(&str, u8, u64); 12] = [
+const TARGETS: [(&str, u8, u64); 14] = [
     ("power-off", 2, 13_000),
     ("pair-primary-isolated", 2, 13_000),
+    ("primary-keeps-only-corosync", 2, 13_000),
     ("pair-replica-powered-off", 2, 11_000),
     ("only-replica-frozen", 2, 3_000),
     ("replication-port-blocked", 2, 3_000),
@@ -21,6 +22,7 @@ const TARGETS: [(&str, u8, u64); 12] = [
     ("nodes-stalled", 2, 8_000),
     ("power-off", 3, 11_000),
     ("primary-cut", 3, 11_000),
+    ("primary-keeps-only-corosync", 3, 11_000),
     ("replica-powered-off", 3, 1_000),
     ("switchover-drained", 3, 1_500),
     ("nodes-stalled", 3, 8_000),

@@ -157,6 +157,7 @@ fn go_through_faults(nodes: &Nodes, writers: &Clients) {
     await_pair(nodes, writers);
     partition(nodes, writers);
     isolation_and_stale_boot(nodes, writers);
+    loss_of_all_but_corosync(nodes, writers);
     stop_and_compare(nodes, writers);
 }
 
@@ -200,6 +201,23 @@ fn isolation_and_stale_boot(nodes: &Nodes, writers: &Clients) {
     // As soon as it is writable, it has them.
     writers.await_commits("n1");
     assert_writes_at(&nodes.server("n1"), &committed);
+    await_pair(nodes, writers);
+}
+
+/// The node with the virtual IP is stopped, and stays read-only until its network is back.
+fn loss_of_all_but_corosync(nodes: &Nodes, writers: &Clients) {
+    let vip = Endpoint::at(&nodes.lab.vip());
+    let cut = client::host_name(&vip);
+    let other = if cut == "n1" { "n2" } else { "n1" };
+    let rules =
+        "table inet cut { chain in { type filter hook input priority 0; udp dport 5405 accept; iifname eth0 drop; }; }";
+    nodes.run_on(&cut, &format!("nft '{rules}'"));
+    await_status(nodes, other, &format!("Only {other} is writable"));
+    writers.await_commits(other);
+    nodes.until(other, "ip address | grep --word-regexp $VIP");
+    assert_eq!(client::host_name(&vip), other);
+    await_status(nodes, other, "does not answer ping");
+    nodes.run_on(&cut, "nft delete table inet cut");
     await_pair(nodes, writers);
 }
 

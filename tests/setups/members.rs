@@ -89,6 +89,18 @@ fn fencing_levels(nodes: &Nodes) -> String {
     Vec::from_iter(values).join(" ")
 }
 
+fn change_the_connectivity_check(nodes: &Nodes) {
+    let is_set = "crm_resource --resource db --get-parameter connectivity_check | grep --line-regexp $NET.1";
+    let levels = fencing_levels(nodes);
+    nodes.run_on_n1(&format!(
+        "{is_set} && {} --connectivity-check off && ! {is_set}",
+        nodes.setup(2)
+    ));
+    assert_eq!(fencing_levels(nodes), "");
+    nodes.run_on_n1(&format!("{} --connectivity-check gateway && {is_set}", nodes.setup(2)));
+    assert_eq!(fencing_levels(nodes), levels);
+}
+
 /// The names stay, the numbers too, and the database goes on all the time.
 #[test]
 #[ignore = "release check"]
@@ -109,6 +121,7 @@ fn a_server_is_added_and_another_one_leaves() {
         "n1 connectivity-check n1 fence n2 connectivity-check n2 fence"
     );
     nodes.wait_for_writes();
+    change_the_connectivity_check(&nodes);
     let began = Instant::now();
     let own = "/etc/mysql/mariadb.conf.d/zz-baton.cnf";
     nodes.sh("n1", &format!("echo '# mine' >>{own}")).expect(0);

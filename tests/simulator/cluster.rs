@@ -12,6 +12,7 @@ use super::words;
 use super::world::{NAMES, World, node_named};
 use crate::cluster::Running;
 use crate::error::Result;
+use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::node::ClusterState;
 use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Server};
 
@@ -156,6 +157,10 @@ impl ClusterState for FakeNode {
     /// Nobody decides by it.
     fn set_readable(&self, _readable: bool) -> Result<()> {
         self.own("set readable", |_, _| Ok(()))
+    }
+
+    fn connectivity(&self) -> Connectivity {
+        Connectivity::Stable
     }
 
     /// People read it.

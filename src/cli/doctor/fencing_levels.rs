@@ -39,7 +39,8 @@ pub(super) fn silent_reference(cib: &Configuration) -> Option<Finding> {
     let ip = address.filter(|ip| ping::answers(*ip).is_ok_and(|answers| !answers))?;
     let text = format!(
         "{ip}, the address of the connectivity check, does not answer ping: this node would be slow to fence its peer. \
-         If the address has changed:"
+         If the address has changed, rerun `baton setup` with `--connectivity-check IP`, or change it in the database \
+         resource's connectivity_check and with:"
     );
     Some(Finding::degraded(text).next(format!(
         "crm_resource --resource {id} --set-parameter ip --parameter-value ADDRESS"

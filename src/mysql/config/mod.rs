@@ -7,6 +7,7 @@ pub(super) mod credentials;
 mod filters;
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -43,6 +44,7 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("max_lag", Kind::Time, "60s").alias("max_slave_lag"),
     Param::new("alone_after", Kind::Time, "20s"),
     Param::new("hang_timeout", Kind::Time, "3s"),
+    Param::new("connectivity_check", Kind::Ip, ""),
     Param::new("write_timeout", Kind::Time, "5s"),
     Param::new("replication", Kind::Choice(&["semi-sync", "async"]), "semi-sync"),
     Param::new("loss", Kind::Choice(&["never", "bounded"]), "never"),
@@ -57,7 +59,7 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("hook_timeout", Kind::Time, "10s"),
 ];
 /// Those that `ocf:baton:dual-primary` has too: all up to `write_timeout`.
-pub(super) const PARAMS_WITHOUT_ROLES: &[Param] = PARAMS.split_at(26).0;
+pub(super) const PARAMS_WITHOUT_ROLES: &[Param] = PARAMS.split_at(27).0;
 
 /// The parameters that decisions need.
 #[derive(Debug, Clone, Copy)]
@@ -124,6 +126,8 @@ pub(crate) struct Config {
     pub(crate) hang_timeout: Duration,
     /// How long a primary may take for a write before its monitor fails.
     pub(crate) write_timeout: Duration,
+    /// A host in the clients' network, which each monitor pings.
+    pub(crate) connectivity_check: Option<IpAddr>,
     /// The programs of the configured hooks.
     pub(crate) hooks: BTreeMap<Hook, PathBuf>,
     pub(crate) hook_timeout: Duration,
@@ -194,6 +198,7 @@ impl Config {
             apply_stall_timeout: params.time("apply_stall_timeout")?,
             hang_timeout: time("hang_timeout")?,
             write_timeout: time("write_timeout")?,
+            connectivity_check: text("connectivity_check").parse().ok(),
             hooks: Hook::ALL
                 .into_iter()
                 .filter_map(|hook| Some((hook, path(hook.parameter())?)))
@@ -294,6 +299,7 @@ mod tests {
             ("replication_port", "65536"),
             ("node_addresses", "n1"),
             ("max_lag", "soon"),
+            ("connectivity_check", "gateway"),
             ("replication_ssl", "perhaps"),
         ] {
             let error = config(&[(&format!("OCF_RESKEY_{name}"), value)]).unwrap_err();

@@ -7,6 +7,7 @@ pub(crate) mod audit;
 pub(crate) mod backlog;
 pub(crate) mod candidacy;
 pub(crate) mod completeness;
+pub(crate) mod connectivity;
 pub(crate) mod events;
 pub(crate) mod follow;
 pub(crate) mod health;

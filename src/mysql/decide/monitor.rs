@@ -1,5 +1,6 @@
 //! What a monitor reports: the exit code, its reason, and what becomes of the promotion score.
 
+use super::connectivity::Connectivity;
 use super::reason::Reason;
 use super::score;
 use crate::mysql::config::Policy;
@@ -99,13 +100,16 @@ pub(crate) struct View<'a> {
     pub(crate) blocked: Option<Reason>,
     /// What somebody believes to be set and is not: nothing else would ever say it.
     pub(crate) mistake: Option<&'a str>,
+    pub(crate) connectivity: Connectivity,
 }
 
 /// Reports the state of this node.
 pub(crate) fn report(view: View<'_>) -> Verdict {
     let mistake = view.mistake.map(|mistake| Reason::Mistake(mistake.to_owned()));
+    let (connectivity, server) = (view.connectivity, view.seen.server());
     let mut verdict = judge(view);
     if verdict.works() {
+        verdict = connectivity.adjust(verdict, server);
         verdict.reason = verdict.reason.or(mistake);
     }
     verdict

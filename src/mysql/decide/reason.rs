@@ -3,6 +3,7 @@
 //! The sentence appears in `baton status`, in the log, and, if the action failed, in `crm_mon`, which shows 128 characters of it:
 //! what is wrong comes first, then what to do. `thiserror` only writes the `Display` here: a reason is a value that a decision returns, never an `Err`.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use crate::mysql::gtid::Position;
@@ -58,6 +59,11 @@ pub(crate) enum Reason {
          GRANT SELECT ON mysql.roles_mapping to admin_user"
     )]
     AccountsUnchecked,
+    #[error(
+        "{0} does not answer ping from this node, or did not a moment ago: check the network; if the address has \
+         changed, rerun baton setup with --connectivity-check IP"
+    )]
+    CannotPing(IpAddr),
 
     // Acknowledgements.
     #[error("commits wait for {needed} acknowledgements, but only {clients} semi-sync replicas are connected")]

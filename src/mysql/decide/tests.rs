@@ -3,6 +3,7 @@
 mod ackers;
 mod candidates;
 mod completeness;
+mod connectivity;
 mod follow;
 mod large;
 mod monitor;

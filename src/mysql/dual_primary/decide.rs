@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::gtid::Position;
 use crate::mysql::state::{Condition, ConditionKind, Cure, Link, Server, Thread, ThreadError};
@@ -50,6 +51,7 @@ pub(super) struct View {
     pub(super) peer_is_caught_up: bool,
     /// See [`misconfiguration`].
     pub(super) misconfiguration: Option<String>,
+    pub(super) connectivity: Connectivity,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,6 +109,8 @@ pub(super) fn next_step(view: &View) -> Option<Step> {
         Peer::Stopped if server.read_only => (view.has_all_commits && may_open(view)).then_some(Step::EnableWrites),
         Peer::Stopped => record_all_commits(view),
         Peer::Lost | Peer::Unreachable { .. } => None,
+        // Without replication, a flapping link does not hold up the peer's commits.
+        Peer::Running(_) if server.read_only && view.connectivity.has_better_peer() => None,
         Peer::Running(peer) => replication_step(server, peer).or_else(|| pairing_step(view, peer)),
     }
 }
@@ -178,6 +182,16 @@ pub(super) fn must_give_way(view: &View, own_name: &str, disconnected: Duration,
     disconnected >= limit && blocks_peer(view)
 }
 
+/// Whether this node must be stopped, because clients can only reach the peer. Not again after its restart, when it neither
+/// accepts writes nor acknowledges the peer's.
+pub(super) fn must_leave_clients(server: &Server, connectivity: Connectivity) -> bool {
+    let has_receiver = server
+        .link
+        .as_ref()
+        .is_some_and(|link| link.receiver != Thread::Stopped);
+    connectivity.is_cut_off() && (!server.read_only || has_receiver)
+}
+
 pub(super) fn blocks_peer(view: &View) -> bool {
     let peer_waits = match &view.peer {
         Peer::Running(peer) => !peer.read_only && peer.waits_for_peer(),
@@ -244,6 +258,9 @@ pub(super) fn diagnose(view: &View) -> Option<Condition> {
     let (server, name) = (&view.server, &view.peer_name);
     if let Some(reason) = server.gtid_problem().or_else(|| server.full_disk()) {
         return Some(reason.condition());
+    }
+    if server.read_only && view.connectivity.has_better_peer() {
+        return view.connectivity.problem().map(|reason| reason.condition());
     }
     if let Some(problem) = &view.misconfiguration {
         return Some(misconfigured(problem));

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use super::decide::*;
+use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::decide::tests::{gtids, list, server};
 use crate::mysql::state::{ConditionKind, Cure, Server, Thread, ThreadError};
 
@@ -60,7 +61,25 @@ fn view(server: Server, peer: Peer) -> View {
         is_caught_up: true,
         peer_is_caught_up: true,
         misconfiguration: None,
+        connectivity: Connectivity::Stable,
     }
+}
+
+#[test]
+fn a_node_that_is_cut_off_is_stopped_once_and_stays_out() {
+    let gateway = "192.0.2.1".parse().unwrap();
+    let (worse, cut_off) = (Connectivity::Worse(gateway), Connectivity::CutOff(gateway));
+    assert!(must_leave_clients(&paired(), cut_off) && !must_leave_clients(&paired(), worse));
+    let restarted = with_threads(read_only(not_waiting(paired())), Thread::Stopped, Thread::Stopped);
+    assert!(!must_leave_clients(&restarted, cut_off));
+    let step = |connectivity| {
+        next_step(&View {
+            connectivity,
+            ..view(restarted.clone(), running(not_waiting(paired())))
+        })
+    };
+    assert_eq!((step(cut_off), step(worse)), (None, None));
+    assert_eq!(step(Connectivity::Unstable(gateway)), Some(Step::Attach));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::decide::{self, Peer, Step, View, blocks_peer, diagnose, must_give_way, next_step};
+use super::decide::{self, Peer, Step, View, blocks_peer, diagnose, must_give_way, must_leave_clients, next_step};
 use super::node::Node;
 use super::{conflict, observe, record, resolve};
 use crate::error::Result;
@@ -22,6 +22,9 @@ enum Finding {
 }
 
 pub(super) fn run(node: &Node<'_>) -> Result<Outcome> {
+    if let Err(error) = node.host.check_connectivity() {
+        log::debug(&format!("cannot run the connectivity check: {error}"));
+    }
     let finding = match node.host.look(node.config.hang_timeout)? {
         Seen::Absent => {
             return Ok(failed(
@@ -75,6 +78,15 @@ fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
         }
         _ => {}
     }
+    let connectivity = node.host.connectivity();
+    if let Some(reason) = connectivity
+        .problem()
+        .filter(|_| must_leave_clients(&server, connectivity))
+    {
+        return Ok(Finding::Failed(format!(
+            "stopping, so that the peer can continue alone: {reason}"
+        )));
+    }
     let mut condition =
         decide::misconfiguration(&node.settings()?, None).map(|problem| decide::misconfigured(&problem));
     let mut view = None;
@@ -109,7 +121,7 @@ fn weakness(node: &Node<'_>, server: &Server) -> Option<Condition> {
         _ if server.disk == Disk::Locked => Reason::WritesLocked,
         _ if lag.is_some_and(|lag| lag > policy.max_lag) => Reason::Lagging(policy.max_lag),
         Some(mistake) => Reason::Mistake(mistake.clone()),
-        None => server.weakness(policy)?,
+        None => node.host.connectivity().problem().or_else(|| server.weakness(policy))?,
     };
     Some(reason.condition())
 }

@@ -8,6 +8,7 @@ use super::record;
 use crate::cluster::configuration::writable_attribute;
 use crate::error::{Error, Result};
 use crate::mysql::dialect::two_way;
+use crate::mysql::node::ClusterState;
 use crate::mysql::server::{connect, observe};
 use crate::mysql::state::Server;
 
@@ -24,6 +25,7 @@ pub(super) fn view(node: &Node<'_>, server: Server) -> Result<View> {
         is_caught_up: false,
         peer_is_caught_up: false,
         misconfiguration: None,
+        connectivity: node.host.connectivity(),
         server,
         peer_name,
         peer,

@@ -83,7 +83,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::DeleteNode(node) => pacemaker::delete_node(node),
         Change::DeleteNodeResources(node) => pacemaker::delete_node_resources(node),
         Change::RemoveManualFencing => pacemaker::remove_manual_fencing(),
-        Change::RemoveConnectivityCheck => fencing_levels::remove_connectivity_check(),
+        Change::SetConnectivityCheck(ip) => pacemaker::set_connectivity_check(*ip),
         Change::UpdateFencingLevels => fencing_levels::update(),
         Change::EnableReaderAttribute => readers::recheck(resource),
         Change::AwaitVips => pacemaker::await_vips(),

@@ -1,5 +1,6 @@
 //! The changes that go through Pacemaker.
 
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -18,6 +19,7 @@ use crate::mysql::admin::overview::{FailedAction, Member};
 use crate::mysql::admin::provision;
 use crate::mysql::score::{REPLICA_ACKNOWLEDGING, REPLICA_ASYNC};
 use crate::ocf::env::Env;
+use crate::setup::connectivity;
 use crate::setup::fence::FenceDevice;
 use crate::setup::plan::change::ADOPTED_RESOURCE;
 use crate::setup::spec::ban_id;
@@ -82,6 +84,17 @@ pub(super) fn reload_with(resource: &str, name: &str, value: Option<&str>) -> Re
         )?),
     }
     ClusterContext::find(Some(resource), PATIENT)?.settle()
+}
+
+pub(super) fn set_connectivity_check(ip: Option<IpAddr>) -> Result<()> {
+    if ip.is_none() {
+        super::fencing_levels::remove_connectivity_check()?;
+    }
+    let (resource, value) = (context()?.resource, ip.map(|ip| ip.to_string()));
+    if resource.parameters.get(connectivity::PARAMETER) == value.as_ref() {
+        return Ok(());
+    }
+    reload_with(&resource.id, connectivity::PARAMETER, value.as_deref())
 }
 
 pub(super) fn set_timeout(operation: &str, seconds: u32) -> Result<()> {

@@ -103,7 +103,8 @@ pub(crate) enum Change {
     DeleteNodeResources(String),
     DeleteNode(String),
     RemoveManualFencing,
-    RemoveConnectivityCheck,
+    /// Gives the database resource this address to ping. None: also deletes the fencing level.
+    SetConnectivityCheck(Option<IpAddr>),
     /// Writes the levels for the nodes and devices in the CIB, and deletes a connectivity check that has become useless.
     UpdateFencingLevels,
     /// Makes this node's agent notice a new location rule at its next monitor, instead of within a minute.
@@ -180,6 +181,8 @@ impl Change {
             Change::SetParameter { name, value, .. } => {
                 format!("set {name} to {}", value.as_deref().unwrap_or("its default"))
             }
+            Change::SetConnectivityCheck(Some(ip)) => format!("make the database resource ping {ip}"),
+            Change::SetConnectivityCheck(None) => "delete the connectivity check, if there is one".to_owned(),
             Change::SetTimeout(operation, seconds) => format!("raise the timeout of {operation} to {seconds}s"),
             _ => return None,
         })
@@ -228,7 +231,6 @@ impl Change {
             Change::Standby(node) | Change::StopDatabase(node) => standby(node, "--update on"),
             Change::Resize(_) => "# Adjust clone-max and priority-fencing-delay to the number of nodes.".to_owned(),
             Change::RemoveManualFencing => "# Delete the fence device with backend=manual, if there is one.".to_owned(),
-            Change::RemoveConnectivityCheck => "# Delete the connectivity check, if there is one.".to_owned(),
             Change::UpdateFencingLevels => "# Write the fencing levels of each node.".to_owned(),
             Change::EnableReaderAttribute => "# Make the agent set the reader attribute now.".to_owned(),
             Change::AwaitVips => "# Wait until the virtual IPs are running.".to_owned(),
@@ -251,6 +253,7 @@ impl Change {
             | Change::CreateAdmin(..)
             | Change::CreateAccounts
             | Change::DeclareComplete(_)
+            | Change::SetConnectivityCheck(_)
             | Change::SetParameter { .. }
             | Change::SetTimeout(..)
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),

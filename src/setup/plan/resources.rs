@@ -13,7 +13,7 @@ use crate::cluster::fencing::{CONNECTIVITY_BACKEND, FENCING_DELAY};
 use crate::cluster::readers;
 use crate::mysql::admin::provision::{OwnCertificate, Parameters};
 use crate::mysql::score;
-use crate::setup::connectivity::Connectivity;
+use crate::setup::connectivity::{self, Connectivity};
 use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
@@ -54,7 +54,10 @@ impl Layout<'_> {
 
     /// What the cutover loads; empty if it is in the past.
     pub(super) fn database_resources(&self) -> Vec<Object> {
-        let (spec, params) = (self.spec, Pairs::from_iter(self.parameters()));
+        let (spec, mut params) = (self.spec, Pairs::from_iter(self.parameters()));
+        if let Connectivity::Address(ip) = spec.connectivity {
+            params.push((connectivity::PARAMETER.to_owned(), ip.to_string()));
+        }
         let (nodes, instances) = (spec.nodes.len(), spec.database_nodes().len());
         match &spec.mode {
             Mode::Create => {

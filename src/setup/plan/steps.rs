@@ -203,8 +203,12 @@ impl Layout<'_> {
         if spec.fences_automatically() && matches!(spec.mode, Mode::Reconfigure { .. } | Mode::FinishAdoption { .. }) {
             changes.push(Change::RemoveManualFencing);
         }
-        if spec.connectivity == Connectivity::Off {
-            changes.push(Change::RemoveConnectivityCheck);
+        match (&spec.connectivity, &spec.mode) {
+            (Connectivity::Off, _) => changes.push(Change::SetConnectivityCheck(None)),
+            (Connectivity::Address(ip), Mode::Reconfigure { .. }) => {
+                changes.push(Change::SetConnectivityCheck(Some(*ip)))
+            }
+            _ => {}
         }
         if !spec.mode.is_adoption() {
             changes.push(Change::UpdateFencingLevels);

@@ -57,7 +57,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         ));
     }
     lines.extend(single_fence_device(spec));
-    lines.extend(spec.connectivity.describe().filter(|_| spec.has_fencing_race()));
+    lines.extend(spec.connectivity.describe());
     lines.extend(software_on_each_node(layout));
     lines
 }

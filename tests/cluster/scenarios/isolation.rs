@@ -1,18 +1,32 @@
-//! One of two nodes loses its network, and still reaches the fence device. The node that reaches the gateway survives.
+//! A node loses its network, and still reaches the fence device or Corosync. A node that reaches the gateway serves.
 
 use lab::Fault::{Cut, PowerOff};
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_0, Scenario, release, test};
-use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Prints};
-use crate::script::Step::{CleanUp, Expect, Hit, Measure, Shell};
-use crate::script::Who::{Primary, Replica};
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, Scenario, release, test};
+use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Prints, Says};
+use crate::script::Step::{CleanUp, Expect, Hit, Inside, Measure, Shell, Write};
+use crate::script::Who::{Primary, Replica, Sibling};
 
 /// Until the node boots.
 const RECEIVE_NOTHING: Words =
     both("nft 'table inet deaf { chain in { type filter hook input priority 0; iifname eth0 drop; }; }'");
 const SILENT_GATEWAY: Words =
     both("nft 'table inet gateway { chain in { type filter hook input priority 0; icmp type echo-reply drop; }; }'");
+const GATEWAY_RETURNS: Words = both("nft delete table inet gateway");
+/// As if Corosync had a second link.
+const ONLY_COROSYNC: Words = both(
+    "nft 'table inet cut { \
+     chain in { type filter hook input priority 0; udp dport 5405 accept; iifname eth0 drop; }; \
+     chain out { type filter hook postrouting priority 0; udp dport 5405 accept; oifname eth0 drop; }; }'",
+);
+/// The lab's gateway is also the clients' host.
+const HEAR_NO_CLIENTS: Words = both(
+    "gateway=$(ip route show default | cut -d ' ' -f 3) && \
+     nft \"table inet cut { chain in { type filter hook input priority 0; ip saddr $gateway drop; }; }\"",
+);
+const RECONNECT: Words = both("nft delete table inet cut");
+const CANNOT_PING: Words = both("does not answer ping");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -37,14 +51,90 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         script: &[
             Shell(Primary, SILENT_GATEWAY),
             Shell(Replica, SILENT_GATEWAY),
-            Expect(Prints(Primary, "baton doctor", &[both("does not answer ping")])),
-            Expect(NoFailover(3)),
+            Expect(Prints(Primary, "baton doctor", &[CANNOT_PING])),
+            Expect(NoFailover(10)),
             Expect(APrimary),
             Measure,
             Hit(Primary, PowerOff),
             Expect(NewPrimary),
             CleanUp,
-            Shell(Replica, both("nft delete table inet gateway")),
+            Shell(Replica, GATEWAY_RETURNS),
+        ],
+    },
+    Scenario {
+        name: "gateway-flaps",
+        story: "the gateway fails for all nodes, returns, and fails again: nothing moves",
+        runs: &[release(MARIADB, 3)],
+        bound: 2,
+        script: &[
+            Shell(Replica, SILENT_GATEWAY),
+            Shell(Sibling, SILENT_GATEWAY),
+            Shell(Primary, SILENT_GATEWAY),
+            Expect(NoFailover(10)),
+            Expect(Says(Primary, CANNOT_PING)),
+            Shell(Replica, GATEWAY_RETURNS),
+            Shell(Sibling, GATEWAY_RETURNS),
+            Expect(NoFailover(3)),
+            Shell(Replica, SILENT_GATEWAY),
+            Shell(Sibling, SILENT_GATEWAY),
+            Expect(NoFailover(8)),
+            Shell(Replica, GATEWAY_RETURNS),
+            Shell(Sibling, GATEWAY_RETURNS),
+            Shell(Primary, GATEWAY_RETURNS),
+            Expect(NoFailover(12)),
+        ],
+    },
+    Scenario {
+        // The client inside has a commit that no replica receives. A fallback would confirm it, and forbid the failover.
+        name: "primary-keeps-only-corosync",
+        story: "the primary loses its clients and its replicas while Corosync works: a replica takes over",
+        runs: &[
+            test(MARIADB, 2),
+            release(MARIADB, 3),
+            release(MYSQL_8_0, 2),
+            release(MYSQL_8_4, 3),
+        ],
+        bound: 13,
+        script: &[
+            Inside(Primary),
+            Write(1),
+            Shell(Primary, ONLY_COROSYNC),
+            Expect(NewPrimary),
+            CleanUp,
+            Shell(Primary, RECONNECT),
+        ],
+    },
+    Scenario {
+        name: "primary-hears-no-clients",
+        story: "packets from the clients do not reach the primary, while replication works: a replica takes over",
+        runs: &[release(MARIADB, 2), release(MYSQL_8_4, 3)],
+        bound: 13,
+        script: &[
+            Shell(Primary, HEAR_NO_CLIENTS),
+            Expect(NewPrimary),
+            Expect(NoFailover(8)),
+            Shell(Primary, RECONNECT),
+        ],
+    },
+    Scenario {
+        name: "primary-link-flaps",
+        story: "the primary's link fails briefly twice, and then for good: the primary moves once",
+        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        bound: 13,
+        script: &[
+            Shell(Primary, ONLY_COROSYNC),
+            Write(3),
+            Shell(Primary, RECONNECT),
+            Expect(NoFailover(3)),
+            Shell(Primary, ONLY_COROSYNC),
+            Write(3),
+            Shell(Primary, RECONNECT),
+            Expect(NoFailover(3)),
+            Measure,
+            Shell(Primary, ONLY_COROSYNC),
+            Expect(NewPrimary),
+            Shell(Primary, RECONNECT),
+            Expect(NoFailover(12)),
         ],
     },
 ];

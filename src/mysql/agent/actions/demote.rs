@@ -41,6 +41,12 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
                     &format!("the disk is full ({place}), so commits in progress cannot finish"),
                 );
             }
+            if server.semi_sync.waiting > 0 && resource.cluster.connectivity().is_cut_off() {
+                return kill(
+                    resource,
+                    "this node is cut off, so commits in progress may never reach a replica",
+                );
+            }
         }
     }
     match log::phase("close", || close(resource)) {

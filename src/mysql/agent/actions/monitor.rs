@@ -89,6 +89,7 @@ fn view<'a>(resource: &'a Resource<'_>, seen: &'a Seen, record: &'a Record) -> V
         prospect: Prospect::Unknown,
         blocked: None,
         mistake: resource.config.mistake.as_deref(),
+        connectivity: resource.cluster.connectivity(),
     }
 }
 

@@ -10,6 +10,7 @@ use super::attributes::needing_repair;
 use super::{EpochRead, Host};
 use crate::cluster::{Cluster, Running, escape_non_ascii};
 use crate::error::{Error, Result};
+use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::observe;
 use crate::mysql::state::format::{self, Defect, StoredEpoch, versioned};
@@ -183,6 +184,10 @@ impl ClusterState for Host<'_> {
         }
         let text = json(&versioned(status))?;
         self.tell(|cluster| cluster.publish_private(&self.fact("acker"), Some(&text)).map(drop))
+    }
+
+    fn connectivity(&self) -> Connectivity {
+        self.checked_connectivity()
     }
 
     fn set_score(&self, score: Option<u32>) -> Result<bool> {

@@ -4,6 +4,7 @@ mod attributes;
 mod audit;
 mod backlog;
 mod cluster;
+mod connectivity;
 mod events;
 mod failure;
 pub(crate) mod history;

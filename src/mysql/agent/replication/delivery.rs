@@ -76,7 +76,8 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
     if !is_waiting || lasts.is_zero() {
         return Ok(false);
     }
-    if lasts.saturating_add(TIMER_JITTER) >= resource.config.policy.alone_after {
+    let connectivity = resource.cluster.connectivity();
+    if lasts.saturating_add(TIMER_JITTER) >= connectivity.alone_after(resource.config.policy.alone_after) {
         log::warning(&format!(
             "commits have had no semi-sync acknowledgement for {:.1} s",
             lasts.as_secs_f64()

@@ -1,4 +1,5 @@
 use super::*;
+use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::decide::monitor::*;
 use crate::ocf::OcfCode;
 
@@ -13,6 +14,7 @@ pub(super) fn view<'a>(seen: &'a Seen, record: &'a Record) -> View<'a> {
         prospect: Prospect::Unknown,
         blocked: None,
         mistake: None,
+        connectivity: Connectivity::Stable,
     }
 }
 
