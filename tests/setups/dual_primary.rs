@@ -87,7 +87,7 @@ fn pair(flavour: Flavour, vip: &str) -> (Nodes, Clients) {
     // The lab has no DNS server that could name the clients.
     nodes.run_on_n1("printf '[mysqld]\\nskip_name_resolve\\n' >/etc/mysql/conf.d/clients.cnf");
     for node in BOTH {
-        nodes.sh(node, conflicts::ALERT_PROGRAM).expect(0);
+        nodes.sh(node, ALERT_PROGRAM).expect(0);
     }
     let setup = nodes.setup(2).replace("--address $VIP/24", vip);
     let told = nodes.run_on_n1(&format!(

@@ -18,6 +18,7 @@ mod data;
 mod dual_primary;
 mod existing;
 mod failures;
+mod fencing;
 mod hooks;
 mod members;
 mod migration;
@@ -39,6 +40,8 @@ use support::run;
 use support::wait::{eventually, scaled};
 
 const PATIENCE: Duration = Duration::from_secs(180);
+/// Installs an alert program that appends to /root/alerts.
+const ALERT_PROGRAM: &str = "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
 const INSTALL: &str =
     "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends";
 

@@ -79,7 +79,7 @@ fn check_failed_addition(nodes: &Nodes, add: &str) {
 }
 
 /// The node and the device of each level.
-fn fencing_levels(nodes: &Nodes) -> String {
+pub(super) fn fencing_levels(nodes: &Nodes) -> String {
     let xml = nodes.run_on_n1("cibadmin --query --scope configuration");
     let cib = roxmltree::Document::parse(&xml).unwrap();
     let levels = cib

@@ -23,9 +23,9 @@ case ${LAB_FLAVOUR:?is not set} in
         offered+=(mariadb-backup percona-toolkit mariadb-plugin-cracklib-password-check resource-agents bc)
         ;;
 esac
-# For the tests of the web site. Debian 12 does not have this theme.
+# For the tests of the web site and of a stock fence agent. Debian 12 has neither this theme nor a package for each agent.
 if [[ $LAB_FLAVOUR == trixie ]]; then
-    offered+=(wordpress wordpress-theme-twentytwentyfive apache2 libapache2-mod-php lsyncd rsync)
+    offered+=(wordpress wordpress-theme-twentytwentyfive apache2 libapache2-mod-php lsyncd rsync fence-agents-docker)
 fi
 
 make_repository() {

@@ -4,8 +4,6 @@ use lab::family::Family;
 
 use super::*;
 
-pub(super) const ALERT_PROGRAM: &str =
-    "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
 const CUSTOMERS: &str = "USE app; CREATE TABLE `our customers` (id INT PRIMARY KEY, mail VARCHAR(30) UNIQUE, note TEXT,
         tag BINARY(3) DEFAULT X'FF2700', seen TIMESTAMP(3) NULL DEFAULT '2026-03-04 05:06:07.891', born DATE DEFAULT '1990-01-02',
         size ENUM('S', 'L') DEFAULT 'L', weight FLOAT DEFAULT 1.1, price DECIMAL(6, 2) DEFAULT -3.50, extra JSON);
