@@ -21,8 +21,9 @@ const fn rule(words: &'static [&'static str], phase: &'static str, says: &'stati
 
 pub(crate) const WITHDRAWN: &str = "score withdrawn by ";
 pub(crate) const ASKED: &str = "switchover requested by ";
+pub(crate) const CUT_OFF: &str = "failed connectivity check reported by ";
 pub(crate) const LOST: &str = "a node is lost";
-/// Its text is the seconds for which a primary's monitor waited before it gave up.
+/// Its text is the seconds for which a primary's monitors waited for the server or the network before they gave up.
 pub(crate) const TIMED_OUT: &str = "timed out";
 pub(crate) const DRAINING: &str = "draining";
 const SERVING: &str = "primary's score set by ";
@@ -64,6 +65,7 @@ const RULES: &[Rule] = &[
     rule(&["Setting baton-{db}-draining[{node}", " | from "], DRAINING, ""),
     rule(&["Setting baton-{db}-waited[{node}", "-> "], TIMED_OUT, ""),
     rule(&["Setting master-{db}[{node}", "-> 900000 | from "], "noticed", ASKED),
+    rule(&["Setting master-{db}[{node}", "-> 30000 | from "], "noticed", CUT_OFF),
     rule(&["Setting master-{db}[{node}", "-> 100000 | from "], "serving", SERVING),
     rule(
         &["pacemaker-controld", "Node {node}", "state is now lost"],
@@ -159,7 +161,7 @@ pub(crate) fn merge(mut marks: Vec<Mark>) -> Vec<Mark> {
     marks.sort_by_key(|mark| mark.at);
     let mut said: BTreeMap<(&str, String), OffsetDateTime> = BTreeMap::new();
     marks.retain(|mark| {
-        let told_to_all = [LOST, WITHDRAWN, ASKED, SERVING]
+        let told_to_all = [LOST, WITHDRAWN, CUT_OFF, ASKED, SERVING]
             .iter()
             .any(|news| mark.what.starts_with(news));
         if !told_to_all && !["fenced", "fence asked", "demoting"].contains(&mark.phase) {

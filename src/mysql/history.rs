@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::state::Epoch;
 use super::stored;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::timeline::{ASKED, DRAINING, LOST, Mark, Reader, TIMED_OUT, WITHDRAWN};
+use crate::cluster::timeline::{ASKED, CUT_OFF, DRAINING, LOST, Mark, Reader, TIMED_OUT, WITHDRAWN};
 use crate::sys::clock;
 
 /// How many are kept.
@@ -96,6 +96,11 @@ impl Promotion {
         {
             promotion.cause = format!("the server of {former} had failed");
         }
+        if let (Some(former), Some((_, first))) = (former, promotion.phases.first())
+            && first == Phase::CutOff.stored()
+        {
+            promotion.cause = format!("{former} was cut off from its clients");
+        }
         if let Some(previous) = previous.filter(|_| promotion.downtime().is_some()) {
             promotion.from = Some(previous.to.clone());
             promotion.cause = format!("promoted at attempt {}", epoch.number - previous.epoch);
@@ -134,7 +139,7 @@ impl Promotion {
     pub(crate) fn is_planned(&self) -> bool {
         match self.phases.first().and_then(|(_, first)| Phase::parse(first)) {
             Some(Phase::Requested) => true,
-            Some(Phase::ServerFailed | Phase::NodeLost) => false,
+            Some(Phase::ServerFailed | Phase::NodeLost | Phase::CutOff) => false,
             _ => self.cause == SWITCHOVER,
         }
     }
@@ -151,6 +156,7 @@ enum Phase {
     Requested,
     ServerFailed,
     NodeLost,
+    CutOff,
     Demoting,
     FencingRequested,
     Fenced,
@@ -161,10 +167,15 @@ enum Phase {
 }
 
 /// Each phase as it is stored, which other releases and `--json` rely on, and as it is shown.
-const PHASES: [(Phase, &str, &str); 10] = [
+const PHASES: [(Phase, &str, &str); 11] = [
     (Phase::Requested, "a switchover was asked for", "switchover requested"),
     (Phase::ServerFailed, "the server had failed", "server failure detected"),
     (Phase::NodeLost, "a node was lost", "node loss detected"),
+    (
+        Phase::CutOff,
+        "the connectivity check had failed",
+        "network loss detected",
+    ),
     (Phase::Demoting, "the demotion began", "demotion started"),
     (Phase::FencingRequested, "fencing was asked for", "fencing requested"),
     (Phase::Fenced, "the lost node was proven off", "node fenced"),
@@ -199,7 +210,10 @@ impl Phase {
     }
 
     fn stops_writes(self) -> bool {
-        matches!(self, Phase::ServerFailed | Phase::NodeLost | Phase::Demoting)
+        matches!(
+            self,
+            Phase::ServerFailed | Phase::NodeLost | Phase::CutOff | Phase::Demoting
+        )
     }
 
     /// What a mark means for a move away from `former`.
@@ -213,6 +227,7 @@ impl Phase {
             "address up" if what.starts_with("0 ") => Phase::AddressUp,
             _ if subject.is_none() || subject != former => return None,
             "noticed" if what.starts_with(WITHDRAWN) => Phase::ServerFailed,
+            "noticed" if what.starts_with(CUT_OFF) => Phase::CutOff,
             "noticed" if what == LOST => Phase::NodeLost,
             "demoting" => Phase::Demoting,
             "fence asked" => Phase::FencingRequested,

@@ -9,9 +9,11 @@ use nix::sys::socket::{AddressFamily, SockFlag, SockProtocol, SockType, socket};
 use super::deadline::Deadline;
 use crate::error::{Error, Result};
 
-const REQUESTS: usize = 4;
+const REQUESTS: u32 = 4;
 /// How long each request waits for a reply, also for one to an earlier request.
 const WAIT: Duration = Duration::from_millis(250);
+/// How long a silent host is waited for.
+pub(crate) const LIMIT: Duration = WAIT.saturating_mul(REQUESTS);
 
 /// Whether a host answers within a second. One to which there is no route does not.
 ///

@@ -6,7 +6,7 @@ use lab::family::{Words, both};
 use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, Scenario, release, test};
 use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Prints, Says};
 use crate::script::Step::{CleanUp, Expect, Hit, Inside, Measure, Shell, Write};
-use crate::script::Who::{Primary, Replica, Sibling};
+use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
 /// Until the node boots.
 const RECEIVE_NOTHING: Words =
@@ -27,6 +27,10 @@ const HEAR_NO_CLIENTS: Words = both(
 );
 const RECONNECT: Words = both("nft delete table inet cut");
 const CANNOT_PING: Words = both("does not answer ping");
+const CUT_OFF_IN_HISTORY: &[Words] = &[
+    both("{primary} was cut off from its clients"),
+    both("network loss detected"),
+];
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -100,6 +104,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Write(1),
             Shell(Primary, ONLY_COROSYNC),
             Expect(NewPrimary),
+            Expect(Prints(Successor, "baton history 1", CUT_OFF_IN_HISTORY)),
             CleanUp,
             Shell(Primary, RECONNECT),
         ],
@@ -113,6 +118,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Primary, HEAR_NO_CLIENTS),
             Expect(NewPrimary),
             Expect(NoFailover(8)),
+            Expect(Prints(Successor, "baton history 1", CUT_OFF_IN_HISTORY)),
             Shell(Primary, RECONNECT),
         ],
     },

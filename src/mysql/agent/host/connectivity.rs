@@ -38,7 +38,10 @@ impl Host<'_> {
         };
         let found = self.compare_connectivity(cluster, ip);
         let connectivity = *found.as_ref().unwrap_or(&Connectivity::Unstable(ip));
-        self.unchanged_for(NAME, &shown(&connectivity)?)?;
+        let is_new = self.unchanged_for(NAME, &shown(&connectivity)?)?.is_zero();
+        if is_new && connectivity.is_cut_off() {
+            self.publish_detection_time(age(&self.mark(ANSWERED)).unwrap_or_default() + ping::LIMIT);
+        }
         found.map(drop)
     }
 

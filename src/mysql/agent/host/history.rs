@@ -129,8 +129,12 @@ impl Host<'_> {
     pub(super) fn publish_wait(&self) {
         let waited = self.context.deadline.age();
         if waited >= LONG_WAIT && !self.context.probe && !self.context.expects_unpromoted() {
-            let seconds = waited.as_secs_f64().to_string();
-            let _ = self.tell(|cluster| cluster.publish_private(&self.fact("waited"), Some(&seconds)).map(drop));
+            self.publish_detection_time(waited);
         }
+    }
+
+    pub(super) fn publish_detection_time(&self, waited: Duration) {
+        let seconds = waited.as_secs_f64().to_string();
+        let _ = self.tell(|cluster| cluster.publish_private(&self.fact("waited"), Some(&seconds)).map(drop));
     }
 }
