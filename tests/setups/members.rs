@@ -147,6 +147,10 @@ fn a_server_is_added_and_another_one_leaves() {
     nodes.sh("n1", &format!("grep '# mine' {own}")).expect(0);
     let told = nodes.run_on_n1("baton remove n2 --yes");
     assert!(told.contains("n2 was removed"), "{told}");
+    assert_eq!(
+        fencing_levels(&nodes),
+        "n1 connectivity-check n1 fence n3 connectivity-check n3 fence-n3"
+    );
     nodes.sh("n2", "test -e /etc/baton/replication.password").expect(1);
     for node in ["n1", "n3"] {
         nodes

@@ -5,7 +5,9 @@ use quick_xml::escape::escape;
 use super::pacemaker;
 use crate::cluster::fencing::{self, Level};
 use crate::error::Result;
+use crate::setup::connectivity;
 use crate::setup::fence::FenceDevice;
+use crate::setup::plan::resources;
 
 /// The IDs of the levels that setup writes begin with this.
 const PREFIX: &str = "baton-level-";
@@ -28,9 +30,21 @@ pub(super) fn update() -> Result<()> {
         }
     }
     let nodes = cib.nodes();
-    let check = fencing::connectivity_check(cib).map(|(id, _)| id);
+    let mut check = fencing::connectivity_check(cib).map(|(id, _)| id);
     // With more nodes, quorum decides the race.
-    let used_check = check.as_deref().filter(|_| nodes.len() == 2 && !devices.is_empty());
+    let has_race = nodes.len() == 2 && !devices.is_empty();
+    let has_manual = cib.resources().iter().any(|it| FenceDevice::of(it).is_manual());
+    let pinged = context.resource.parameters.get(connectivity::PARAMETER);
+    // As after the removal of a third node. Levels would exclude manual fencing.
+    if let Some(Ok(ip)) = pinged.map(|ip| ip.parse())
+        && has_race
+        && !has_manual
+        && check.is_none()
+    {
+        pacemaker::load(&[resources::connectivity_check(ip)])?;
+        check = Some(resources::CONNECTIVITY_CHECK.to_owned());
+    }
+    let used_check = check.as_deref().filter(|_| has_race);
     let mut wanted = Vec::new();
     // Two nodes need a first level that is never skipped, or they lose the priority delay. Without levels, any device is tried.
     if nodes.len() > 2 || used_check.is_some() {

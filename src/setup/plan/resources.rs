@@ -262,10 +262,12 @@ pub(crate) fn ban(node: &str) -> Object {
     }
 }
 
+pub(crate) const CONNECTIVITY_CHECK: &str = "connectivity-check";
+
 /// It fails on purpose, so Pacemaker must not retry it, nor cut its wait short.
-fn connectivity_check(ip: IpAddr) -> Object {
+pub(crate) fn connectivity_check(ip: IpAddr) -> Object {
     Object::Primitive {
-        id: "connectivity-check".to_owned(),
+        id: CONNECTIVITY_CHECK.to_owned(),
         agent: "stonith:fence_baton".to_owned(),
         params: pairs(&[
             ("backend", CONNECTIVITY_BACKEND),
