@@ -36,18 +36,22 @@ fn a_silent_fence_device_is_replaced_by_the_next_one_or_by_the_administrator() {
     nodes.run_on("n2", SILENCE_BMC);
     let lost = Instant::now();
     nodes.lab(&["poweroff", "n1"]);
+    // Pacemaker gives the silent device two attempts of power_timeout each.
+    nodes.until("n2", "baton status | grep '^n2 is primary'");
     nodes.wait_for_writes();
     eprintln!("writes interrupted for {:?}", nodes.longest_gap(lost));
+    nodes.run_on("n2", "systemctl kill --signal CONT bmc");
+    nodes.until("n2", "crm_mon --one-shot | grep 'Online: . n1 n2'");
+    nodes.run_on_n1(&format!("{START_BMC} && crm_resource --cleanup"));
     nodes.until("n2", "baton status");
 
-    nodes.run_on_n1(&format!(
-        "{START_BMC} && until test -S /run/bmc.sock; do sleep 0.1; done && {SILENCE_BMC}"
-    ));
+    // Without the fallback.
     nodes.run_on_n1("crm_resource --resource fence-2 --meta --set-parameter target-role --parameter-value Stopped");
     nodes.until(
         "n1",
         "crm_mon --one-shot --inactive | grep 'fence-2.*Stopped (disabled)'",
     );
+    nodes.run_on_n1(SILENCE_BMC);
     nodes.lab(&["poweroff", "n2"]);
     nodes.until("n1", "grep 'baton confirm-off n2' /root/alerts");
     assert_eq!(nodes.sql("n1", "SELECT @@read_only + 0"), "1\n");
