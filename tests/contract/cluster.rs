@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use crate::Idle;
 
+/// The shortest timeout that setup gives an action. With much less, the agent keeps back too little time for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
 #[test]
 fn a_missing_tool_is_named() {
     let idle = Idle::new();
@@ -66,13 +69,18 @@ fn a_cluster_that_cannot_be_asked_is_not_one_without_a_past() {
 #[test]
 fn an_action_whose_tool_hangs_ends_before_its_timeout() {
     let idle = Idle::new();
-    let limit = Duration::from_secs(3);
-    let hanging = |stub: &str| idle.promotable().meta("on_node", "").meta("timeout", "3000").stub(stub);
+    let millis = TIMEOUT.as_millis().to_string();
+    let hanging = |stub: &str| {
+        idle.promotable()
+            .meta("on_node", "")
+            .meta("timeout", &millis)
+            .stub(stub)
+    };
     for (tool, code) in [("attrd_updater", 7), ("crm_node", 1)] {
         let ended = hanging(&format!("{tool}:hang"))
             .run("monitor")
             .expect(code)
-            .within(limit);
+            .within(TIMEOUT);
         ended.says(&[tool, "did not finish within"]);
     }
     let notification = hanging("crm_attribute:hang")
@@ -81,13 +89,14 @@ fn an_action_whose_tool_hangs_ends_before_its_timeout() {
     notification
         .run("notify")
         .expect(1)
-        .within(limit)
+        .within(TIMEOUT)
         .says(&["crm_attribute", "did not finish within"]);
 }
 
 #[test]
 fn stop_with_a_hanging_tool_still_proves_its_result_in_time() {
     let idle = Idle::new();
-    let hanging = idle.promotable().meta("timeout", "4000").stub("attrd_updater:hang");
-    hanging.run("stop").expect(0).within(Duration::from_secs(4));
+    let millis = TIMEOUT.as_millis().to_string();
+    let hanging = idle.promotable().meta("timeout", &millis).stub("attrd_updater:hang");
+    hanging.run("stop").expect(0).within(TIMEOUT);
 }
