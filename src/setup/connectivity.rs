@@ -56,7 +56,8 @@ impl Connectivity {
 
     /// For the plan.
     pub(super) fn describe(&self) -> Option<String> {
-        const RISK: &str = "a primary that loses its network may keep its role, and serve nobody";
+        const RISK: &str = "a primary that loses its network may keep its role and serve nobody; with two nodes, it can \
+                            also power off the healthy replica";
         match self {
             Connectivity::Address(ip) => Some(format!("A node that can ping {ip} takes over from one that cannot.")),
             Connectivity::Off => Some(format!("Without a connectivity check, {RISK}.")),

@@ -14,6 +14,56 @@ use crate::mysql::state::Server;
 /// Long enough for the primary to be found cut off, and to be demoted.
 const REPLACED: Duration = Duration::from_secs(15);
 
+/// If the address has failed for all nodes, the others have noticed that by then.
+const LOST_AFTER: Duration = Duration::from_secs(5);
+/// A flapping link does not get there.
+const STABLE_AFTER: Duration = Duration::from_secs(10);
+
+/// What a node tells the others about its pings. In between these two, it tells nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Replies {
+    Stable,
+    Lost,
+}
+
+impl Replies {
+    /// `last_failure`: how long ago a ping was not answered.
+    pub(crate) fn after_answer(last_failure: Option<Duration>) -> Option<Replies> {
+        last_failure
+            .is_none_or(|age| age >= STABLE_AFTER)
+            .then_some(Replies::Stable)
+    }
+
+    pub(crate) fn after_silence(lasts: Duration) -> Option<Replies> {
+        (lasts >= LOST_AFTER).then_some(Replies::Lost)
+    }
+}
+
+/// What a node with failed pings knows about itself and the others.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Comparison {
+    pub(crate) own: Option<Replies>,
+    /// The same, as read back from the cluster. It only gets there through Corosync.
+    pub(crate) echoed: Option<Replies>,
+    /// Another node that could serve has stable replies.
+    pub(crate) has_stable_peer: bool,
+    /// This node was promoted although its pings failed, so no better node could be promoted.
+    pub(crate) is_last_resort: bool,
+}
+
+impl Comparison {
+    pub(crate) fn result(self, ip: IpAddr) -> Connectivity {
+        if !self.has_stable_peer || self.is_last_resort {
+            return Connectivity::Unstable(ip);
+        }
+        // Without the echo, the peer may have lost power together with the gateway.
+        if self.own == Some(Replies::Lost) && self.echoed == self.own {
+            return Connectivity::CutOff(ip);
+        }
+        Connectivity::Worse(ip)
+    }
+}
+
 /// How this node reaches the address in `connectivity_check`, compared with the other nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Connectivity {
@@ -65,6 +115,10 @@ impl Connectivity {
                 verdict.readable = Readable::No;
             }
             _ => {}
+        }
+        // That is only a symptom.
+        if self.is_cut_off() && matches!(verdict.reason, Some(Reason::CannotFollow { .. })) {
+            verdict.reason = None;
         }
         verdict.reason = verdict.reason.or(self.problem());
         verdict

@@ -105,6 +105,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Primary, ONLY_COROSYNC),
             Expect(NewPrimary),
             Expect(Prints(Successor, "baton history 1", CUT_OFF_IN_HISTORY)),
+            Expect(Says(Primary, CANNOT_PING)),
             CleanUp,
             Shell(Primary, RECONNECT),
         ],

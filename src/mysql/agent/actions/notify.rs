@@ -16,6 +16,8 @@ use crate::ocf::{Outcome, log};
 
 /// How long a server without a free connection is asked again.
 const FULL: Duration = Duration::from_secs(2);
+/// How long a node that may have lost its network delays the virtual IP. Its monitors give the primary more time.
+const ASK_WHILE_CUT_OFF: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     if !resource.is_clustered() {
@@ -137,6 +139,9 @@ fn after_promotion(resource: &Resource<'_>) {
         return;
     }
     let followed = log::phase("follow", || {
+        if resource.cluster.connectivity().is_cut_off() {
+            resource.cluster.ask(primary, ASK_WHILE_CUT_OFF)?;
+        }
         follow::run(resource, primary, resource.cluster.epoch()?.as_ref())
     });
     match followed {

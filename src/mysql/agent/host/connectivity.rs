@@ -1,29 +1,20 @@
 //! The connectivity check: pings an address, compares the result with that of the other nodes, and keeps it for later actions.
 
 use std::net::IpAddr;
-use std::time::Duration;
 
 use super::Host;
 use super::store::age;
 use crate::cluster::Cluster;
 use crate::cluster::configuration::{Configuration, writable_attribute};
 use crate::error::Result;
-use crate::mysql::decide::connectivity::Connectivity;
+use crate::mysql::decide::connectivity::{Comparison, Connectivity, Replies};
 use crate::mysql::decide::score;
 use crate::mysql::node::Store;
 use crate::output::shown;
 use crate::sys::{files, ping};
 
-/// If the address has failed for all nodes, the others have noticed that by then.
-const LOST_AFTER: Duration = Duration::from_secs(5);
-/// A flapping link does not get there.
-const STABLE_AFTER: Duration = Duration::from_secs(10);
-
 /// The name of the private attribute, and of the mark with the result.
 const NAME: &str = "connectivity";
-/// The values of the attribute. In between, it is not set.
-const STABLE: &str = "stable";
-const LOST: &str = "lost";
 
 /// Marks: whether the last ping was answered; the last failure; a promotion since the last answer.
 const ANSWERED: &str = "ping-answered";
@@ -64,39 +55,39 @@ impl Host<'_> {
 
     fn compare_connectivity(&self, cluster: &Cluster, ip: IpAddr) -> Result<Connectivity> {
         let own = self.ping(ip)?;
-        cluster.publish_private(&self.fact(NAME), own)?;
-        if own == Some(STABLE) {
+        cluster.publish_private(&self.fact(NAME), own.map(attribute_value))?;
+        if own == Some(Replies::Stable) {
             return Ok(Connectivity::Stable);
         }
+        let mut comparison = Comparison {
+            own,
+            echoed: None,
+            has_stable_peer: false,
+            is_last_resort: self.mark(PROMOTED).exists(),
+        };
         let values = cluster.private_of_all(&self.fact(NAME))?;
         let cib = cluster.configuration()?;
-        let is_better =
-            |(node, value): &(String, String)| *node != cluster.node && value == STABLE && self.could_serve(&cib, node);
-        if !values.iter().any(is_better) || self.mark(PROMOTED).exists() {
-            return Ok(Connectivity::Unstable(ip));
+        for (node, value) in values {
+            let mut all = [Replies::Stable, Replies::Lost].into_iter();
+            let replies = all.find(|replies| attribute_value(*replies) == value);
+            if node == cluster.node {
+                comparison.echoed = replies;
+            } else if replies == Some(Replies::Stable) && self.could_serve(&cib, &node) {
+                comparison.has_stable_peer = true;
+            }
         }
-        // This node's own value only comes back through Corosync, so the other node has not lost power together with the gateway.
-        if own == Some(LOST)
-            && values
-                .iter()
-                .any(|(node, value)| *node == cluster.node && value == LOST)
-        {
-            return Ok(Connectivity::CutOff(ip));
-        }
-        Ok(Connectivity::Worse(ip))
+        Ok(comparison.result(ip))
     }
 
-    /// Returns the value of this node's attribute.
-    fn ping(&self, ip: IpAddr) -> Result<Option<&'static str>> {
+    fn ping(&self, ip: IpAddr) -> Result<Option<Replies>> {
         let answers = ping::answers(ip)?;
         let unchanged = self.unchanged_for(ANSWERED, &answers.to_string())?;
         if !answers {
             self.mark_as(FAILED, "")?;
-            return Ok((unchanged >= LOST_AFTER).then_some(LOST));
+            return Ok(Replies::after_silence(unchanged));
         }
         files::remove(&self.mark(PROMOTED))?;
-        let is_stable = age(&self.mark(FAILED)).is_none_or(|age| age >= STABLE_AFTER);
-        Ok(is_stable.then_some(STABLE))
+        Ok(Replies::after_answer(age(&self.mark(FAILED))))
     }
 
     /// Only such a node's attribute is current, because its monitor runs.
@@ -108,5 +99,12 @@ impl Host<'_> {
         };
         let value = cib.transient(node, &name).and_then(|value| value.parse::<u32>().ok());
         cib.manages(self.instance(), node) && value.is_some_and(|value| value >= least)
+    }
+}
+
+fn attribute_value(replies: Replies) -> &'static str {
+    match replies {
+        Replies::Stable => "stable",
+        Replies::Lost => "lost",
     }
 }
