@@ -203,7 +203,7 @@ fn hosts(netlink: &mut Netlink, announce_to: &AnnounceTo, ip: IpAddr, link: u32)
 }
 
 /// A socket that sends frames, and receives only those that `from` selects.
-fn packet_socket(purpose: &str, from: Option<&LinkAddr>) -> Result<OwnedFd> {
+pub(super) fn packet_socket(purpose: &str, from: Option<&LinkAddr>) -> Result<OwnedFd> {
     let failed = |errno| match errno {
         Errno::EPERM | Errno::EACCES => Error::NoPermission {
             what: format!("{purpose} (a packet socket)"),
@@ -221,7 +221,7 @@ fn packet_socket(purpose: &str, from: Option<&LinkAddr>) -> Result<OwnedFd> {
     Ok(socket)
 }
 
-fn address(link: u32, protocol: u16) -> Result<LinkAddr> {
+pub(super) fn address(link: u32, protocol: u16) -> Result<LinkAddr> {
     let mut hardware = [0; 8];
     for (place, byte) in hardware.iter_mut().zip(BROADCAST) {
         *place = byte;

@@ -12,7 +12,8 @@ pub(crate) const ETHERTYPE_IPV6: u16 = 0x86dd;
 pub(crate) const BROADCAST: Hardware = [0xff; 6];
 const ARP_LEN: usize = 42;
 const ALL_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
-const ICMPV6: u8 = 58;
+pub(super) const TCP: u8 = 6;
+pub(super) const ICMPV6: u8 = 58;
 const SOLICITATION: u8 = 135;
 const ADVERTISEMENT: u8 = 136;
 const SOURCE_LINK_LAYER: u8 = 1;
@@ -96,6 +97,25 @@ pub(crate) fn claimant(frame: &[u8], ip: Ipv4Addr) -> Option<Hardware> {
     let sender = frame.get(28..32) == Some(&ip.octets());
     let hardware = frame.get(22..28)?.try_into().ok()?;
     (is_arp && sender).then_some(hardware)
+}
+
+/// The hardware address of the host that announces the address in this frame, by ARP or by a neighbour advertisement.
+pub(super) fn announcer(frame: &[u8], ip: IpAddr) -> Option<Hardware> {
+    let ip = match ip {
+        IpAddr::V4(ip) => return claimant(frame, ip),
+        IpAddr::V6(ip) => ip,
+    };
+    let is_about_ip = frame.get(62..78)? == ip.octets();
+    let is_advertisement =
+        frame[12..14] == ETHERTYPE_IPV6.to_be_bytes() && frame[20] == ICMPV6 && frame[54] == ADVERTISEMENT;
+    frame[6..12].try_into().ok().filter(|_| is_about_ip && is_advertisement)
+}
+
+pub(super) fn octets(ip: IpAddr) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    }
 }
 
 /// The usual text form of a hardware address.

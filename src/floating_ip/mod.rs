@@ -17,6 +17,7 @@ mod monitor;
 mod observe;
 mod params;
 mod provider;
+mod relay;
 mod remove;
 mod repeat;
 mod route;
@@ -37,6 +38,7 @@ use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use crate::sys::netlink::Netlink;
 use config::Config;
 use decide::Placement;
+pub(crate) use relay::Relay;
 pub(crate) use routed::default_interface;
 
 /// The addresses of this machine in the family of `like`, each with the length of its network.

@@ -8,13 +8,12 @@ use std::os::fd::AsRawFd;
 
 use nix::sys::socket::{AddressFamily, SockFlag, SockProtocol, SockType, SockaddrStorage, bind, socket};
 
-use super::frame::checksum;
+use super::frame::{TCP, checksum, octets};
 use crate::error::{Error, Result};
 use crate::sys::sockets::Client;
 
 const HEADER_LENGTH: u8 = 20;
 const ACK: u8 = 0x10;
-const TCP: u8 = 6;
 
 /// `ip` must be on this node.
 pub(super) fn send<'a>(ip: IpAddr, clients: impl Iterator<Item = &'a Client>) -> Result<()> {
@@ -51,11 +50,4 @@ fn segment(ip: IpAddr, client: &Client) -> [u8; HEADER_LENGTH as usize] {
     let sum = checksum(&[&octets(ip), &octets(client.ip), &[0, TCP, 0, HEADER_LENGTH], &header]);
     header[16..18].copy_from_slice(&sum.to_be_bytes());
     header
-}
-
-fn octets(ip: IpAddr) -> Vec<u8> {
-    match ip {
-        IpAddr::V4(ip) => ip.octets().to_vec(),
-        IpAddr::V6(ip) => ip.octets().to_vec(),
-    }
 }

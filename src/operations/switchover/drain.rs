@@ -9,13 +9,14 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::raise_score;
-use crate::cluster::configuration::Configuration;
+use crate::cluster::configuration::{Configuration, Resource};
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
-use crate::floating_ip;
+use crate::floating_ip::{self, Relay};
 use crate::health::Health;
 use crate::health::snapshot::{DIRECTORY, drain_file};
 use crate::mysql::admin::drain::Drain;
+use crate::mysql::stored;
 use crate::output;
 use crate::platform::hold::Hold;
 use crate::platform::systemd;
@@ -28,6 +29,8 @@ use crate::sys::{clock, files};
 pub(super) const FINISH: Duration = Duration::from_secs(2);
 /// For Pacemaker to take the virtual IP away and demote the server.
 const LEAVE: Duration = Duration::from_secs(4);
+/// For the virtual IP to start on the new primary. Later, the clients' own retries are as quick as a relay.
+const ARRIVE: Duration = Duration::from_secs(2);
 /// After this, a killed command holds nothing.
 const EXPIRY: Duration = Duration::from_secs(7);
 /// Two health checks of packaging/haproxy.cfg, and a margin.
@@ -75,6 +78,7 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
         clock::unix_millis().to_string(),
     );
     context.change("attrd_updater", &["--private", "--name", &name, "--update", &now])?;
+    let relays = open_relays(context, &addresses, drain.port);
     let _hold = (!addresses.is_empty())
         .then(|| Hold::new(&addresses, drain.port, EXPIRY))
         .transpose()?;
@@ -84,6 +88,8 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
     let has_left = || Ok((!addresses.iter().any(is_here) && drain.is_demoted()).then_some(()));
     if raise_score(context, to)? && Deadline::after(LEAVE).poll("the demotion", STEP, has_left).is_ok() {
         notice.into_iter().for_each(Notice::keep_for_older_snapshots);
+        // Without it, clients only wait longer.
+        let _ = relay(context, to, &addresses, relays);
     }
     Ok(Drained {
         held: began.elapsed(),
@@ -102,6 +108,33 @@ fn local_addresses(context: &ClusterContext) -> Result<Vec<(IpAddr, u32)>> {
         }
     }
     Ok(addresses)
+}
+
+/// A cloud's network carries neither announcements nor relayed packets.
+fn open_relays(context: &ClusterContext, addresses: &[(IpAddr, u32)], port: u16) -> Vec<Relay> {
+    let is_in_cloud = |vip: &Resource| vip.parameters.get("provider").is_some_and(|name| name != "local");
+    if context.addresses().iter().any(is_in_cloud) {
+        return Vec::new();
+    }
+    let open = |(ip, link): &(IpAddr, u32)| Relay::open(*ip, *link, port).ok().flatten();
+    addresses.iter().filter_map(open).collect()
+}
+
+/// Passes the held connections on, once the virtual IPs have arrived.
+fn relay(context: &ClusterContext, to: &str, addresses: &[(IpAddr, u32)], mut relays: Vec<Relay>) -> Result<()> {
+    if relays.is_empty() {
+        return Ok(());
+    }
+    Deadline::after(ARRIVE).poll("the virtual IP", STEP, || {
+        let is_back = addresses.iter().any(is_here);
+        Ok((is_back || relays.iter_mut().all(Relay::collect)).then_some(()))
+    })?;
+    // After a failed promotion, Pacemaker may start them on the read-only node for a moment.
+    let epoch = stored::epoch(&Configuration::ask(&context.tools)?, &context.resource.id)?;
+    if epoch.is_some_and(|epoch| epoch.node == to) {
+        relays.iter().for_each(Relay::pass_on);
+    }
+    Ok(())
 }
 
 fn is_here((ip, _): &(IpAddr, u32)) -> bool {
