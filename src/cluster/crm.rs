@@ -12,6 +12,16 @@ pub(crate) fn pairs(pairs: &[(&str, &str)]) -> Pairs {
     pairs.iter().map(owned).collect()
 }
 
+pub(crate) fn operation(name: &str, interval: u32, timeout: u32, options: &[(&str, &str)]) -> Operation {
+    let (name, options) = (name.to_owned(), pairs(options));
+    Operation {
+        name,
+        interval,
+        timeout,
+        options,
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Object {
     Primitive {

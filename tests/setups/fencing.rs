@@ -36,7 +36,7 @@ fn a_silent_fence_device_is_replaced_by_the_next_one_or_by_the_administrator() {
     nodes.run_on("n2", SILENCE_BMC);
     let lost = Instant::now();
     nodes.lab(&["poweroff", "n1"]);
-    // Pacemaker gives the silent device two attempts of power_timeout each.
+    // The silent device takes its whole power_timeout.
     nodes.until("n2", "baton status | grep '^n2 is primary'");
     nodes.wait_for_writes();
     eprintln!("writes interrupted for {:?}", nodes.longest_gap(lost));

@@ -7,7 +7,7 @@ use crate::cluster::fencing::{self, Level};
 use crate::error::Result;
 use crate::setup::connectivity;
 use crate::setup::fence::FenceDevice;
-use crate::setup::plan::resources;
+use crate::setup::plan::fencing_resources;
 
 /// The IDs of the levels that setup writes begin with this.
 const PREFIX: &str = "baton-level-";
@@ -41,8 +41,8 @@ pub(super) fn update() -> Result<()> {
         && !has_manual
         && check.is_none()
     {
-        pacemaker::load(&[resources::connectivity_check(ip)])?;
-        check = Some(resources::CONNECTIVITY_CHECK.to_owned());
+        pacemaker::load(&[fencing_resources::connectivity_check(ip)])?;
+        check = Some(fencing_resources::CONNECTIVITY_CHECK.to_owned());
     }
     let used_check = check.as_deref().filter(|_| has_race);
     let mut wanted = Vec::new();

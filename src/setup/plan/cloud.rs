@@ -1,8 +1,8 @@
 //! What a cloud changes in a plan: the resources of the virtual IPs, and the notes.
 
-use super::resources::{new_vips, operation};
+use super::resources::new_vips;
 use crate::cloud::{Account, AddressPlacement};
-use crate::cluster::crm::{Object, pairs};
+use crate::cluster::crm::{Object, operation, pairs};
 use crate::setup::spec::ClusterSpec;
 
 impl ClusterSpec {

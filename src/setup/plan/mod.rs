@@ -6,6 +6,7 @@ pub(super) mod checks;
 mod cloud;
 mod drill;
 mod dual_primary;
+pub(super) mod fencing_resources;
 pub(super) mod files;
 pub(super) mod layout;
 pub(super) mod monitoring;

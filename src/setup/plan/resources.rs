@@ -1,20 +1,18 @@
 //! The Pacemaker configuration that setup creates. A test keeps its fast profile equal to `crm-examples/`, whose comments give the reasons.
 
-use std::net::IpAddr;
-
 use ipnet::IpNet;
 
 use super::dual_primary;
+use super::fencing_resources::{connectivity_check, fence_devices};
 use super::layout::Layout;
 use super::settings::Tls;
 use crate::cluster::configuration::Resource;
-use crate::cluster::crm::{Object, Operation, Pairs, pairs};
-use crate::cluster::fencing::{CONNECTIVITY_BACKEND, FENCING_DELAY};
+use crate::cluster::crm::{Object, Pairs, operation, pairs};
+use crate::cluster::fencing::FENCING_DELAY;
 use crate::cluster::readers;
 use crate::mysql::admin::provision::{OwnCertificate, Parameters};
 use crate::mysql::score;
 use crate::setup::connectivity::{self, Connectivity};
-use crate::setup::fence::FenceDevice;
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
 };
@@ -82,11 +80,7 @@ impl Layout<'_> {
     /// The fence devices, and what changes in a running cluster.
     pub(super) fn additions(&self) -> Vec<Object> {
         let spec = self.spec;
-        let shared_id = match &spec.mode {
-            Mode::Add { node, .. } => format!("fence-{node}"),
-            _ => "fence".to_owned(),
-        };
-        let mut objects = fence_devices(&spec.devices, &shared_id);
+        let mut objects = fence_devices(spec);
         if let Connectivity::Address(ip) = spec.connectivity
             && spec.has_fencing_race()
         {
@@ -100,16 +94,6 @@ impl Layout<'_> {
             objects.extend((spec.sbd == Sbd::Enable).then(|| Object::Properties(sbd_properties(spec.timing))));
         }
         dual_primary::adapt(spec, objects)
-    }
-}
-
-pub(super) fn operation(name: &str, interval: u32, timeout: u32, options: &[(&str, &str)]) -> Operation {
-    let (name, options) = (name.to_owned(), pairs(options));
-    Operation {
-        name,
-        interval,
-        timeout,
-        options,
     }
 }
 
@@ -260,50 +244,4 @@ pub(crate) fn ban(node: &str) -> Object {
         resource: default_resource().top,
         node: node.to_owned(),
     }
-}
-
-pub(crate) const CONNECTIVITY_CHECK: &str = "connectivity-check";
-
-/// It fails on purpose, so Pacemaker must not retry it, nor cut its wait short.
-pub(crate) fn connectivity_check(ip: IpAddr) -> Object {
-    Object::Primitive {
-        id: CONNECTIVITY_CHECK.to_owned(),
-        agent: "stonith:fence_baton".to_owned(),
-        params: pairs(&[
-            ("backend", CONNECTIVITY_BACKEND),
-            ("ip", &ip.to_string()),
-            ("pcmk_host_check", "status"),
-            ("pcmk_status_retries", "1"),
-            ("pcmk_reboot_retries", "1"),
-            ("pcmk_off_retries", "1"),
-            ("pcmk_reboot_timeout", "600s"),
-            ("pcmk_off_timeout", "600s"),
-        ]),
-        meta: Vec::new(),
-        operations: vec![operation("monitor", 60, 20, &[])],
-    }
-}
-
-/// A device for one node is named after it, so that a later command replaces that device and no other. The rest get `shared_id`.
-fn fence_devices(devices: &[FenceDevice], shared_id: &str) -> Vec<Object> {
-    let (mut names, mut objects) = (Vec::new(), Vec::new());
-    for device in devices {
-        let name = device
-            .only_node()
-            .map_or(shared_id.to_owned(), |node| format!("fence-{node}"));
-        let earlier = names.iter().filter(|known| **known == name).count();
-        objects.push(Object::Primitive {
-            id: if earlier == 0 {
-                name.clone()
-            } else {
-                format!("{name}-{}", earlier + 1)
-            },
-            agent: format!("stonith:{}", device.agent),
-            params: device.options.clone(),
-            meta: Vec::new(),
-            operations: vec![operation("monitor", 60, 20, &[])],
-        });
-        names.push(name);
-    }
-    objects
 }

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use super::change::Change;
+use super::fencing_resources;
 use super::files::SharedFiles;
 use super::layout::Layout;
 use super::resources;
@@ -100,6 +101,18 @@ fn a_dry_run_shows_the_commands_and_no_secret() {
         "{text}"
     );
     assert_eq!(text.matches("\nproperty ").count(), 1);
+}
+
+#[test]
+fn a_device_gets_one_attempt_only_if_all_its_nodes_have_a_fallback() {
+    let mut spec = spec(3);
+    let options = ["web1 pcmk_reboot_retries=3", "web1", "web1,web2", "web1", "web3"];
+    let device = |options| FenceDevice::parse(&format!("fence_x pcmk_host_list={options}")).unwrap();
+    spec.devices = options.map(device).into();
+    let script = crm::script(&fencing_resources::fence_devices(&spec));
+    let attempts = script.lines().map(|line| line.split_once("pcmk_reboot_retries="));
+    let attempts = Vec::from_iter(attempts.map(|found| found.map(|(_, rest)| &rest[..1])));
+    assert_eq!(attempts, [Some("3"), Some("1"), None, None, None], "{script}");
 }
 
 #[test]
