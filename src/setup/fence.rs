@@ -104,6 +104,19 @@ impl FenceDevice {
         options.any(|(name, value)| name == HOST_CHECK || hosts(name, value).any(|host| host == node))
     }
 
+    /// With watchdogs, a node needs no device, so a mistyped node name would go unnoticed.
+    pub(crate) fn check_beside_sbd(&self, nodes: &[String]) -> Result<()> {
+        let problem = if self.is_manual() {
+            "manual fencing would keep Pacemaker from using the watchdogs: remove that device".to_owned()
+        } else if !nodes.iter().any(|node| self.fences(node)) {
+            let (agent, nodes) = (&self.agent, nodes.join(", "));
+            format!("a device of {agent} fences none of {nodes}: correct its pcmk_host_list or pcmk_host_map")
+        } else {
+            return Ok(());
+        };
+        Err(Error::State(problem))
+    }
+
     /// The node, if this device fences exactly one.
     pub(crate) fn only_node(&self) -> Option<&str> {
         let mut hosts = self.options.iter().flat_map(|(name, value)| hosts(name, value));
@@ -226,6 +239,15 @@ mod tests {
         }
         let map = FenceDevice::parse("fence_baton pcmk_host_map=n1:a;n2:b").unwrap();
         assert!(map.fences("n2") && !map.fences("b") && !map.fences("n3"));
+    }
+
+    #[test]
+    fn a_device_beside_watchdogs_is_automatic_and_fences_some_node() {
+        let nodes = ["n1", "n2", "n3"].map(str::to_owned);
+        let check = |text| FenceDevice::parse(text).unwrap().check_beside_sbd(&nodes);
+        assert!(check("fence_x pcmk_host_list=n2").is_ok());
+        assert!(check("fence_x pcmk_host_list=n4").is_err());
+        assert!(FenceDevice::manual(&nodes).check_beside_sbd(&nodes).is_err());
     }
 
     #[test]

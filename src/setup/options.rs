@@ -49,8 +49,8 @@ pub(crate) struct SetupOptions {
     /// Replace ocf:heartbeat:mysql or ocf:heartbeat:mariadb in this node's running cluster
     #[arg(long, conflicts_with_all = ["nodes", "witness", "address", "data_from", "sbd", "second_link"])]
     pub(super) adopt: bool,
-    /// Fence with watchdogs (diskless SBD) instead of devices; needs at least three nodes
-    #[arg(long, conflicts_with_all = ["fence", "fence_file", "without_fencing"])]
+    /// Fence with watchdogs (diskless SBD), alone or as the fallback for fence devices; needs at least three nodes
+    #[arg(long, conflicts_with = "without_fencing")]
     sbd: bool,
     /// Use no fence device: after a node is lost, failover waits for `baton confirm-off`
     #[arg(long, conflicts_with_all = ["fence", "fence_file"])]
@@ -324,8 +324,11 @@ fn check_topology(spec: &ClusterSpec, cluster: Option<&ClusterContext>) -> Resul
     Err(Error::State(problem.to_owned()))
 }
 
-/// If any fence device is given, every node needs one; with `baton add`, only a new node.
+/// If any fence device is given, every node needs one; with `baton add`, only a new node; with watchdogs, none.
 pub(super) fn require_devices(spec: &ClusterSpec) -> Result<()> {
+    if spec.uses_sbd() {
+        return spec.devices.iter().try_for_each(|it| it.check_beside_sbd(&spec.nodes));
+    }
     for node in &spec.nodes {
         // A cloud leaves out only the nodes that have a device.
         let has_one = matches!(spec.mode, Mode::Add { .. }) && spec.is_member(node) || spec.cloud.fencing.is_some();

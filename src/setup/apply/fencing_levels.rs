@@ -4,6 +4,7 @@ use quick_xml::escape::escape;
 
 use super::pacemaker;
 use crate::cluster::fencing::{self, Level};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::setup::connectivity;
 use crate::setup::fence::FenceDevice;
@@ -21,14 +22,7 @@ pub(super) fn update() -> Result<()> {
     if current.iter().any(|level| !level.id.starts_with(PREFIX)) {
         return Ok(());
     }
-    let mut devices = Vec::new();
-    for resource in cib.resources() {
-        let device = FenceDevice::of(&resource);
-        // Without levels, Pacemaker itself falls back on the watchdogs.
-        if resource.is_fence_device() && !device.is_manual() && !context.has_watchdogs() {
-            devices.push((resource.id, device));
-        }
-    }
+    let devices = devices_in_order(&context)?;
     let nodes = cib.nodes();
     let mut check = fencing::connectivity_check(cib).map(|(id, _)| id);
     // With more nodes, quorum decides the race.
@@ -59,6 +53,33 @@ pub(super) fn update() -> Result<()> {
         Some(id) if used_check.is_none() => pacemaker::delete_resource(id),
         _ => Ok(()),
     }
+}
+
+/// The automatic fence devices by their IDs, followed by the watchdogs, whose resource is created if it is missing.
+fn devices_in_order(context: &ClusterContext) -> Result<Vec<(String, FenceDevice)>> {
+    let (mut devices, mut watchdog) = (Vec::new(), None);
+    for resource in context.configuration.resources() {
+        let device = FenceDevice::of(&resource);
+        if resource.agent == fencing_resources::WATCHDOG_AGENT {
+            watchdog = Some(device);
+        } else if resource.is_fence_device() && !device.is_manual() {
+            devices.push((resource.id, device));
+        }
+    }
+    if context.has_watchdogs() && !devices.is_empty() {
+        if watchdog.is_none() {
+            pacemaker::load(&[fencing_resources::watchdog()])?;
+        }
+        let for_all_nodes = FenceDevice {
+            agent: fencing_resources::WATCHDOG_AGENT.to_owned(),
+            options: Vec::new(),
+        };
+        devices.push((
+            fencing_resources::WATCHDOG.to_owned(),
+            watchdog.unwrap_or(for_all_nodes),
+        ));
+    }
+    Ok(devices)
 }
 
 /// The levels go first: without its first level, Pacemaker would skip the priority delay.

@@ -7,6 +7,9 @@ use crate::cluster::fencing::CONNECTIVITY_BACKEND;
 use crate::setup::spec::{ClusterSpec, Mode};
 
 pub(crate) const CONNECTIVITY_CHECK: &str = "connectivity-check";
+/// Pacemaker accepts no other ID for its watchdog device.
+pub(crate) const WATCHDOG: &str = "watchdog";
+pub(crate) const WATCHDOG_AGENT: &str = "stonith:fence_watchdog";
 const REBOOT_ATTEMPTS: &str = "pcmk_reboot_retries";
 
 /// It fails on purpose, so Pacemaker must not retry it, nor cut its wait short.
@@ -26,6 +29,17 @@ pub(crate) fn connectivity_check(ip: IpAddr) -> Object {
         ]),
         meta: Vec::new(),
         operations: vec![operation("monitor", 60, 20, &[])],
+    }
+}
+
+/// A fencing level can only name the watchdogs through this resource.
+pub(crate) fn watchdog() -> Object {
+    Object::Primitive {
+        id: WATCHDOG.to_owned(),
+        agent: WATCHDOG_AGENT.to_owned(),
+        params: Vec::new(),
+        meta: Vec::new(),
+        operations: Vec::new(),
     }
 }
 
@@ -62,9 +76,9 @@ pub(super) fn fence_devices(spec: &ClusterSpec) -> Vec<Object> {
     objects
 }
 
-/// Whether a later device covers each node of the device at this position.
+/// Whether the watchdog or a later device covers each node of the device at this position.
 fn has_fallback(spec: &ClusterSpec, position: usize) -> bool {
     let (device, later) = (&spec.devices[position], &spec.devices[position + 1..]);
     let mut targets = spec.nodes.iter().filter(|node| device.fences(node));
-    targets.all(|node| later.iter().any(|other| other.fences(node)))
+    spec.uses_sbd() || targets.all(|node| later.iter().any(|other| other.fences(node)))
 }

@@ -49,6 +49,9 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
     lines.extend(layout.nodes.iter().filter_map(|node| unused_commands(layout, node)));
     if spec.uses_sbd() {
         lines.push("The watchdog resets a node that loses quorum, with everything that runs on it.".to_owned());
+        if !spec.devices.is_empty() {
+            lines.push("Pacemaker tries the fence devices first, and relies on the watchdog if they fail.".to_owned());
+        }
     } else if !spec.has_fencing && !spec.fences_automatically() {
         lines.push(WITHOUT_FENCING.to_owned());
     } else if let (Mode::Add { node, .. }, []) = (&spec.mode, &spec.devices[..]) {
@@ -101,7 +104,7 @@ fn single_fence_device(spec: &ClusterSpec) -> Option<String> {
     let is_own_hardware = spec.fences_automatically() && !spec.uses_sbd() && spec.cloud.fencing.is_none();
     (matches!(spec.mode, Mode::Create) && is_own_hardware && spec.nodes.iter().any(has_one)).then(|| {
         "If a node's only fence device fails with it, as a BMC does in a power cut, the failover waits for `baton \
-         confirm-off`. A second device, such as a PDU, is used as a fallback: see docs/fencing.md."
+         confirm-off`. The fallback can be a second device, such as a PDU, or --sbd with three nodes: see docs/fencing.md."
             .to_owned()
     })
 }
