@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use super::Answer;
-use super::switchover::{self, carry_out, plan};
+use super::switchover::{self, carry_out, drain, plan};
 use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -61,7 +61,16 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
 pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
     // It may have taken somebody long to answer.
     context.settle()?;
-    if context.is_only_primary_of_two(node) {
+    let is_peer = |other: &String| other != node && context.is_primary(other);
+    if context.is_primary(node)
+        && let Some(peer) = context.nodes().into_iter().find(is_peer)
+    {
+        // Both nodes of a dual-primary pair are writable.
+        context.require_service(node)?;
+        drain::run(context, node, &peer);
+        context.refresh()?;
+    }
+    if context.is_only_primary_of_two(node) && !context.is_paused(node) {
         output::say(&format!(
             "{node} is the only writable node: see baton status. Nothing was changed."
         ));

@@ -143,7 +143,7 @@ fn stop_and_compare(nodes: &Nodes, writers: &Clients) {
         .for_each(|node| await_writes_at(&nodes.server(node), &writers.committed()));
     await_equal(nodes, "writes");
     await_equal(nodes, "sales");
-    let wrong_keys = "SELECT COUNT(*) FROM app.writes WHERE id % 2 <> writer DIV 10 % 2";
+    let wrong_keys = "SELECT COUNT(*) FROM app.writes WHERE writer < 30 AND id % 2 <> writer DIV 10 % 2";
     assert_eq!(nodes.sql("n1", wrong_keys).trim(), "0");
 }
 
@@ -158,6 +158,7 @@ fn go_through_faults(nodes: &Nodes, writers: &Clients) {
     partition(nodes, writers);
     isolation_and_stale_boot(nodes, writers);
     loss_of_all_but_corosync(nodes, writers);
+    drained_standby(nodes, writers);
     stop_and_compare(nodes, writers);
 }
 
@@ -218,6 +219,19 @@ fn loss_of_all_but_corosync(nodes: &Nodes, writers: &Clients) {
     assert_eq!(client::host_name(&vip), other);
     await_status(nodes, other, "does not answer ping");
     nodes.run_on(&cut, "nft delete table inet cut");
+    await_pair(nodes, writers);
+}
+
+/// The node with the virtual IP is taken out of service from its peer, and no request fails.
+fn drained_standby(nodes: &Nodes, writers: &Clients) {
+    let vip = Endpoint::at(&nodes.lab.vip());
+    let holder = client::host_name(&vip);
+    let other = if holder == "n1" { "n2" } else { "n1" };
+    must(lab::application::during(&vip, || {
+        nodes.run_on(other, &format!("baton standby {holder} --yes"));
+        Ok(())
+    }));
+    nodes.run_on(other, &format!("baton unstandby {holder}"));
     await_pair(nodes, writers);
 }
 

@@ -1,4 +1,5 @@
 //! The part of a switchover that runs on the primary's node: holds new connections, lets the others finish, and requests the move.
+//! In a dual-primary pair, that request is the node's standby.
 //!
 //! No safety depends on it. The demotion ends whatever is left, and everything here expires by itself.
 
@@ -10,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::raise_score;
 use crate::cluster::configuration::{Configuration, Resource};
-use crate::context::ClusterContext;
-use crate::error::{Error, Result};
+use crate::context::{self, ClusterContext};
+use crate::error::{Error, Result, seconds};
 use crate::floating_ip::{self, Relay};
 use crate::health::Health;
 use crate::health::snapshot::{DIRECTORY, drain_file};
@@ -26,7 +27,7 @@ use crate::sys::signals::SignalGuard;
 use crate::sys::{clock, files};
 
 /// For open transactions and requests.
-pub(super) const FINISH: Duration = Duration::from_secs(2);
+const FINISH: Duration = Duration::from_secs(2);
 /// For Pacemaker to take the virtual IP away and demote the server.
 const LEAVE: Duration = Duration::from_secs(4);
 /// For the virtual IP to start on the new primary. Later, the clients' own retries are as quick as a relay.
@@ -39,15 +40,32 @@ const REMOTE_LIMIT: Duration = Duration::from_secs(30);
 const STEP: Duration = Duration::from_millis(20);
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct Drained {
+pub(crate) struct Drained {
     /// From when new connections were held until this answer.
     pub(super) held: Duration,
     /// The connections that were still busy after [`FINISH`].
-    pub(super) interrupted: usize,
+    interrupted: usize,
 }
 
-/// Drains `from`, and raises the score of `to`. After an error, that may or may not have been done.
-pub(super) fn run(context: &mut ClusterContext, from: &str, to: &str) -> Result<Drained> {
+/// Drains `from`, and requests the move to `to`. Prints what clients lose. Without a result, the move may not have been requested.
+pub(crate) fn run(context: &mut ClusterContext, from: &str, to: &str) -> Option<Drained> {
+    context::note_change();
+    let drained = on_node(context, from, to);
+    match &drained {
+        Ok(Drained { interrupted: 0, .. }) => {}
+        Ok(Drained { interrupted, .. }) => output::say(&format!(
+            "Connections that were still busy after {}, and were reset: {interrupted}.",
+            seconds(FINISH)
+        )),
+        Err(error) => output::say_wrapped(
+            "",
+            &format!("{from} is not drained, so its open transactions are rolled back: {error}"),
+        ),
+    }
+    drained.ok()
+}
+
+fn on_node(context: &mut ClusterContext, from: &str, to: &str) -> Result<Drained> {
     if from == context.own_name {
         return here(context, to);
     }
@@ -66,7 +84,7 @@ pub(crate) fn serve(context: &mut ClusterContext, to: &str) -> Result<Health> {
 fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
     let mut drain = Drain::prepare(&context.resource, &context.own_name)?;
     context.refresh()?;
-    if !context.is_primary(&context.own_name) || context.score(to).is_none_or(|score| score < 0) {
+    if !context.is_primary(&context.own_name) || !can_take_over(context, to) {
         return Err(Error::State("the cluster has changed in the meantime".to_owned()));
     }
     let addresses = local_addresses(context)?;
@@ -84,9 +102,8 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
         .transpose()?;
     let began = Instant::now();
     let interrupted = drain.run(Deadline::after(FINISH))?;
-    context.configuration = Configuration::ask(&context.tools)?;
     let has_left = || Ok((!addresses.iter().any(is_here) && drain.is_demoted()).then_some(()));
-    if raise_score(context, to)? && Deadline::after(LEAVE).poll("the demotion", STEP, has_left).is_ok() {
+    if request_move(context, to)? && Deadline::after(LEAVE).poll("the demotion", STEP, has_left).is_ok() {
         notice.into_iter().for_each(Notice::keep_for_older_snapshots);
         // Without it, clients only wait longer.
         let _ = relay(context, to, &addresses, relays);
@@ -95,6 +112,27 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
         held: began.elapsed(),
         interrupted,
     })
+}
+
+fn can_take_over(context: &ClusterContext, to: &str) -> bool {
+    if context.resource.is_dual_primary() {
+        return context.is_primary(to);
+    }
+    context.score(to).is_some_and(|score| score >= 0)
+}
+
+/// Returns whether Pacemaker has a reason to move the clients now.
+fn request_move(context: &mut ClusterContext, to: &str) -> Result<bool> {
+    if context.resource.is_dual_primary() {
+        context.refresh()?;
+        let is_possible = can_take_over(context, to);
+        if is_possible {
+            context.set_paused(&context.own_name, true)?;
+        }
+        return Ok(is_possible);
+    }
+    context.configuration = Configuration::ask(&context.tools)?;
+    raise_score(context, to)
 }
 
 /// The primary's virtual IPs that are on this node, each with its interface.
@@ -131,7 +169,7 @@ fn relay(context: &ClusterContext, to: &str, addresses: &[(IpAddr, u32)], mut re
     })?;
     // After a failed promotion, Pacemaker may start them on the read-only node for a moment.
     let epoch = stored::epoch(&Configuration::ask(&context.tools)?, &context.resource.id)?;
-    if epoch.is_some_and(|epoch| epoch.node == to) {
+    if context.resource.is_dual_primary() || epoch.is_some_and(|epoch| epoch.node == to) {
         relays.iter().for_each(Relay::pass_on);
     }
     Ok(())

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use self::watch::{Progress, Watch};
 use super::Answer;
 use crate::cluster::configuration::PROMOTED;
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::failover::{Candidate, candidates};
@@ -263,26 +263,10 @@ fn request(context: &mut ClusterContext, plan: &Plan, watch: &mut Watch) -> Resu
     let before = context
         .score(to)
         .map_or("-INFINITY".to_owned(), |score| score.to_string());
-    context::note_change();
-    match drain::run(context, from, to) {
-        Ok(drained) => {
-            watch.held_since = Instant::now().checked_sub(drained.held);
-            if drained.interrupted > 0 {
-                let (count, limit) = (drained.interrupted, seconds(drain::FINISH));
-                output::say(&format!(
-                    "Connections that were still busy after {limit}, and were reset: {count}."
-                ));
-            }
-        }
-        Err(error) => {
-            output::say_wrapped(
-                "",
-                &format!("{from} is not drained, so its open transactions are rolled back: {error}"),
-            );
-            if !watch.look(context).has_begun() {
-                raise_score(context, to)?;
-            }
-        }
+    if let Some(drained) = drain::run(context, from, to) {
+        watch.held_since = Instant::now().checked_sub(drained.held);
+    } else if !watch.look(context).has_begun() {
+        raise_score(context, to)?;
     }
     let deadline = Deadline::after(REQUEST_LASTS);
     watch.await_usual_move();
