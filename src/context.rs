@@ -11,6 +11,7 @@ use crate::error::{Error, Result};
 use crate::mysql::AGENT;
 use crate::mysql::admin::overview::Overview;
 use crate::ocf::env::Env;
+use crate::ocf::params::parse_time;
 use crate::sys::deadline::Deadline;
 use crate::sys::parallel::both;
 use crate::sys::{clock, process};
@@ -255,6 +256,9 @@ impl ClusterContext {
     /// Waits until Pacemaker has nothing to do, or for `limit`. `crm_resource --wait` looks every two seconds only.
     pub(crate) fn await_idle(&self, limit: Duration) {
         let deadline = Deadline::after(limit);
+        // For this long after a change, Pacemaker still reports that it is idle.
+        let delay = self.configuration.option("transition-delay").and_then(parse_time);
+        deadline.pause(delay.unwrap_or_default());
         let ask = |arguments: &[&str]| self.tools.command("crmadmin", arguments).output(deadline);
         let Ok(in_charge) = ask(&["--quiet", "--dc_lookup"]) else {
             return;

@@ -5,7 +5,7 @@ use super::facts::node::corosync_conf;
 use super::plan::change::Change;
 use super::plan::step::{Phase, Step};
 use super::session::Session;
-use super::timing::{Timeouts, Timing};
+use super::timing::{CLUSTER_OPTIONS, Timeouts, Timing};
 use crate::cluster::configuration::Resource;
 use crate::cluster::corosync::{self, CorosyncConf};
 use crate::context::ClusterContext;
@@ -41,8 +41,16 @@ pub(crate) fn change_timing(context: &mut ClusterContext, timing: Timing, yes: b
             timeouts.token
         ));
     }
-    let title = format!("Change the timeouts of the resource {}", context.resource.id);
-    let changes = resource_changes(&context.resource, &timeouts);
+    let title = format!(
+        "Change the timeouts of Pacemaker and the resource {}",
+        context.resource.id
+    );
+    let mut changes = resource_changes(&context.resource, &timeouts);
+    for (name, value) in CLUSTER_OPTIONS {
+        if context.configuration.option(name).is_none() {
+            changes.push(Change::SetClusterOption(name.to_owned(), value.to_owned()));
+        }
+    }
     steps.extend(Step::on_each(title, Phase::Completion, [(local, changes)]));
     confirm_and_run(&session, steps, &notes, yes, "The timing profile is in effect.")
 }

@@ -42,6 +42,15 @@ const SWITCHING: Duration = Duration::from_secs(1);
 /// Commits of a new cluster wait for a replica until two monitors in a row have seen no acknowledgement.
 pub(crate) const EARLY_FALLBACK: (&str, &str) = ("alone_after", "1s");
 
+/// The cluster options of every profile.
+pub(crate) const CLUSTER_OPTIONS: [(&str, &str); 2] = [
+    // After the loss of a node, Pacemaker reads the CIB while its own updates are pending, and then waits a second before it
+    // tries again. This lets them finish.
+    ("transition-delay", "40ms"),
+    // On a busy database server, Pacemaker would otherwise run one action at a time.
+    ("load-threshold", "10000%"),
+];
+
 impl Timing {
     pub(crate) const fn timeouts(self) -> Timeouts {
         match self {

@@ -80,6 +80,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Resize(nodes) => pacemaker::resize(nodes),
         Change::SetParameter { resource, name, value } => pacemaker::reload_with(resource, name, value.as_deref()),
         Change::SetTimeout(operation, seconds) => pacemaker::set_timeout(operation, *seconds),
+        Change::SetClusterOption(name, value) => pacemaker::set_option(name, value),
         Change::DeleteNode(node) => pacemaker::delete_node(node),
         Change::DeleteNodeResources(node) => pacemaker::delete_node_resources(node),
         Change::RemoveManualFencing => pacemaker::remove_manual_fencing(),

@@ -285,12 +285,12 @@ pub(super) fn resize(nodes: &[String]) -> Result<()> {
     Ok(())
 }
 
+pub(super) fn set_option(name: &str, value: &str) -> Result<()> {
+    run("crm_attribute", &["--name", name, "--update", value]).map(drop)
+}
+
 pub(super) fn set_fencing_delay(seconds: u64) -> Result<()> {
-    run(
-        "crm_attribute",
-        &["--name", FENCING_DELAY, "--update", &format!("{seconds}s")],
-    )
-    .map(drop)
+    set_option(FENCING_DELAY, &format!("{seconds}s"))
 }
 
 pub(super) fn delete_node(node: &str) -> Result<()> {

@@ -99,6 +99,7 @@ pub(crate) enum Change {
     },
     /// Gives the operation with this ID a timeout in seconds.
     SetTimeout(String, u32),
+    SetClusterOption(String, String),
     /// Deletes the fence devices and constraints that concern only this node.
     DeleteNodeResources(String),
     DeleteNode(String),
@@ -184,6 +185,7 @@ impl Change {
             Change::SetConnectivityCheck(Some(ip)) => format!("make the database resource ping {ip}"),
             Change::SetConnectivityCheck(None) => "delete the connectivity check, if there is one".to_owned(),
             Change::SetTimeout(operation, seconds) => format!("raise the timeout of {operation} to {seconds}s"),
+            Change::SetClusterOption(name, value) => format!("set the cluster option {name} to {value}"),
             _ => return None,
         })
     }
@@ -256,6 +258,7 @@ impl Change {
             | Change::SetConnectivityCheck(_)
             | Change::SetParameter { .. }
             | Change::SetTimeout(..)
+            | Change::SetClusterOption(..)
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }

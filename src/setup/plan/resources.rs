@@ -16,7 +16,7 @@ use crate::setup::connectivity::{self, Connectivity};
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
 };
-use crate::setup::timing::{EARLY_FALLBACK, Timing};
+use crate::setup::timing::{CLUSTER_OPTIONS, EARLY_FALLBACK, Timing};
 use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE, Vips};
 
 impl Layout<'_> {
@@ -224,6 +224,7 @@ pub(super) fn base(nodes: usize, extra_properties: Pairs, fencing_delay: u64) ->
         ("node-health-green", "1"),
         ("cluster-recheck-interval", "5min"),
     ]);
+    properties.extend(pairs(&CLUSTER_OPTIONS));
     if nodes == 2 {
         properties.push((FENCING_DELAY.to_owned(), format!("{fencing_delay}s")));
     }

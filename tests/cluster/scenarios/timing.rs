@@ -22,7 +22,7 @@ pub(super) const NO_NEW_INCIDENT: Step = Shell(Primary, both(concat!(incidents!(
 const AWAIT_COROSYNC: Step = Shell(Primary, both("crmadmin --status {replica}"));
 
 const TIMEOUTS: &str = "corosync-cmapctl -g runtime.config.totem.token runtime.config.totem.consensus; \
-    crm configure show db; systemctl show --property ExecStartPre corosync";
+    crm configure show db cib-bootstrap-options; systemctl show --property ExecStartPre corosync";
 const TOLERANT: &[Words] = &[
     both("token (u32) = 8000"),
     both("consensus (u32) = 2000"),
@@ -34,11 +34,13 @@ const PRODUCTION: &[Words] = &[
     both("-lt 9"),
     both("hang_timeout=8s"),
     both("write_timeout=10s"),
+    both("transition-delay=40ms"),
+    both("load-threshold="),
 ];
-/// Two of the fast profile's values. Its token would not survive a busy test machine.
+/// Values of the fast profile and of an older cluster. The fast token would not survive a busy test machine.
 const PARTLY_FAST: Step = Cluster(
     "cibadmin --modify --xml-text '<op id=\"db-monitor-1s\" timeout=\"10s\"/>' && \
-     crm_resource --resource db --delete-parameter write_timeout",
+     crm_resource --resource db --delete-parameter write_timeout && crm_attribute --name transition-delay --delete",
 );
 
 pub(super) const SCENARIOS: &[Scenario] = &[
