@@ -15,7 +15,7 @@ NOTICES := $(dir $(BINARY))THIRD-PARTY-NOTICES
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
-.PHONY: help build check reference audit test demo bench soak install stage packages release-check test-machines clean $(BINARY)
+.PHONY: help build check reference audit test demo bench bench-availability soak install stage packages release-check test-machines clean $(BINARY)
 
 help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -63,7 +63,7 @@ TIMED := test(cost) | test(/^(fence::power|sys::(command|http|resolve)|cloud::te
 	| binary(=contract) | binary(=fence) | binary(=netns) | binary(=server) \
 	| (binary(=replication) & test(/^(received|failover|decisions::connecting)::/)) | test(a_server_is_added_and_another_one_leaves)
 
-bench soak: export BATON_BINARY = $(abspath $(BINARY))
+bench bench-availability soak: export BATON_BINARY = $(abspath $(BINARY))
 bench: ## measure throughput against other setups, client downtime for each fault, and the agents' overhead
 	tests/setup bench
 	$(MAKE) --no-print-directory packages
@@ -72,10 +72,17 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	BENCH=1 cargo nextest run --release --no-capture --run-ignored all --tests --filterset '$(TIMED)'
 	tests/rebuild-speed
 	tests/bench/dual-primary
-	failed=0; for flavour in trixie mysql-8.4; do for size in 2 3; do \
-	LAB_FLAVOUR=$$flavour LAB_SIZE=$$size cargo test --quiet --test cluster -- bench --timing default || failed=1; done; done; \
+	failed=0; $(MAKE) --no-print-directory bench-availability || failed=1; \
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
 	tests/bench/run && exit $$failed
+
+bench-availability: ## the part of `make bench` that measures how long each fault stops writes with setup's defaults
+	tests/setup bench
+	$(MAKE) --no-print-directory packages
+	tests/bench/galera
+	failed=0; for flavour in trixie mysql-8.4; do for size in 2 3; do \
+	LAB_FLAVOUR=$$flavour LAB_SIZE=$$size cargo test --quiet --test cluster -- bench --timing default || failed=1; done; done; \
+	exit $$failed
 
 soak: ## inject FAULTS=n random faults and as many admin commands (SEED=s repeats a run); keeps the lab if a guarantee is violated
 	tests/setup

@@ -108,15 +108,18 @@ start_plain() {
     set_up_pair plain 0
 }
 
+# [COUNT]
 start_galera() {
     local own=('wsrep_on = ON' 'wsrep_provider = /usr/lib/galera/libgalera_smm.so' 'wsrep_slave_threads = 8'
         'wsrep_sst_method = rsync' 'binlog_format = ROW' 'innodb_flush_log_at_trx_commit = 1')
-    local sst=('[sst]' 'ssl-mode = DISABLED')
-    start_nodes galera 2
-    configure galera n1 "${own[@]}" 'wsrep_cluster_address = gcomm://' "wsrep_node_address = $(address galera n1)" "${sst[@]}"
-    configure galera n2 "${own[@]}" 'wsrep_cluster_address = gcomm://n1' "wsrep_node_address = $(address galera n2)" "${sst[@]}"
-    restart galera n1
-    restart galera n2
+    local node first='' sst=('[sst]' 'ssl-mode = DISABLED')
+    start_nodes galera "${1:-2}"
+    for node in $(seq --format 'n%g' "${1:-2}"); do
+        configure galera "$node" "${own[@]}" "wsrep_cluster_address = gcomm://$first" \
+            "wsrep_node_address = $(address galera "$node")" "${sst[@]}"
+        restart galera "$node"
+        first=$(address galera n1)
+    done
     create_tables galera
 }
 

@@ -1,30 +1,37 @@
 //! The time bounds of the scenarios, which no test asserts. They hold on an otherwise idle machine.
 
+use std::path::Path;
 use std::time::Duration;
 
 use lab::screen::{Colour, Screen};
-use lab::{Lab, Result};
+use lab::{Lab, Node, Result};
 
 use crate::fixture::{Fixture, Timing};
 use crate::options::Options;
 use crate::report::{Report, median, millis};
 use crate::scenarios::{self, Scenario};
 
+/// A crash may also pause writes for this many times Pacemaker's own cost, which is higher on a slow machine.
+const CRASH_FLOORS: f64 = 3.5;
+const CRASH: &str = "server-killed";
+
 /// The targets with the default profile: the scenario, the number of nodes, and the clients' longest pause in milliseconds.
-const TARGETS: [(&str, u8, u64); 14] = [
+const TARGETS: [(&str, u8, u64); 16] = [
+    (CRASH, 2, 700),
+    ("switchover-drained", 2, 1_500),
     ("power-off", 2, 13_000),
     ("pair-primary-isolated", 2, 13_000),
     ("primary-keeps-only-corosync", 2, 13_000),
     ("pair-replica-powered-off", 2, 11_000),
     ("only-replica-frozen", 2, 3_000),
     ("replication-port-blocked", 2, 3_000),
-    ("switchover-drained", 2, 1_500),
     ("nodes-stalled", 2, 8_000),
+    (CRASH, 3, 700),
+    ("switchover-drained", 3, 1_500),
     ("power-off", 3, 11_000),
     ("primary-cut", 3, 11_000),
     ("primary-keeps-only-corosync", 3, 11_000),
     ("replica-powered-off", 3, 1_000),
-    ("switchover-drained", 3, 1_500),
     ("nodes-stalled", 3, 8_000),
 ];
 
@@ -61,7 +68,12 @@ fn measure(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
     }
     let mut fixture = Fixture::set_up(screen, lab, options.timing)?;
     let mut all_hold = true;
-    for (scenario, bound) in bounds {
+    for (scenario, mut bound) in bounds {
+        if scenario.name == CRASH && options.timing == Timing::Default {
+            let floor = floor(lab)?;
+            screen.say(&format!("Pacemaker's floor: {}", millis(floor)));
+            bound = bound.max(floor.mul_f64(CRASH_FLOORS));
+        }
         let mut reports: Vec<Report> = Vec::new();
         for _ in 0..options.repeat {
             let report = fixture.run(scenario)?;
@@ -83,6 +95,18 @@ fn measure(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
         }
     }
     Ok(all_hold)
+}
+
+/// How long this cluster takes to move a virtual IP when the agent does nothing.
+fn floor(lab: &Lab) -> Result<Duration> {
+    let directory = Path::new(support::ROOT).join("tests/bench/failover");
+    let install = "install -D /dev/stdin /usr/lib/ocf/resource.d/bench/floor";
+    for node in lab.nodes() {
+        lab.feed(node, install, &directory.join("floor"))?;
+    }
+    let printed = lab.feed(Node::FIRST, "bash -s", &directory.join("measure-floor"))?;
+    let millis = printed.trim().parse().map_err(|_| format!("no floor: {printed}"))?;
+    Ok(Duration::from_millis(millis))
 }
 
 /// Prints the median of these times, and returns whether it is within the bound.
