@@ -9,6 +9,8 @@ use crate::ocf::params::parse_time;
 pub(crate) const FENCING_DELAY: &str = "priority-fencing-delay";
 /// The backend of `fence_baton` that only delays an isolated node.
 pub(crate) const CONNECTIVITY_BACKEND: &str = "connectivity";
+/// The resource through which a fencing level names the watchdogs.
+pub(crate) const WATCHDOG_AGENT: &str = "stonith:fence_watchdog";
 
 /// One attempt to fence a node. Pacemaker tries them by their index, until one succeeds.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +43,12 @@ pub(crate) fn connectivity_check(cib: &Configuration) -> Option<(String, Option<
 
 pub(crate) fn priority_delay(cib: &Configuration) -> Option<Duration> {
     parse_time(cib.option(FENCING_DELAY)?)
+}
+
+/// How long Pacemaker waits for a node to reset itself. The first name is that since Pacemaker 3.0.3.
+pub(crate) fn watchdog_timeout(cib: &Configuration) -> Option<Duration> {
+    let timeout = cib.option("fencing-watchdog-timeout");
+    parse_time(timeout.or(cib.option("stonith-watchdog-timeout"))?).filter(|it| !it.is_zero())
 }
 
 pub(crate) fn levels(cib: &Configuration) -> Vec<Level> {

@@ -110,8 +110,9 @@ pub(super) fn choose_fencing(spec: &mut ClusterSpec) -> Result<bool> {
             "" => return Ok(false),
             NO_DEVICE => devices = vec![FenceDevice::manual(&spec.nodes)],
             "sbd" if allows_sbd(spec) => {
+                devices.iter().try_for_each(|it| it.check_beside_sbd(&spec.nodes))?;
                 spec.sbd = Sbd::Enable;
-                return Ok(true);
+                break;
             }
             text => match FenceDevice::parse(text) {
                 Ok(device) => devices.push(device),

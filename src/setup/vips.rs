@@ -117,7 +117,7 @@ impl Vips {
         } else if let Some((id, vip)) = self.primary.current.first() {
             return Err(Error::State(format!(
                 "--without-address is given, but this cluster has a virtual IP: pass --address {vip} to keep it, or remove it \
-                 first: crm --wait resource stop {id} && crm configure delete {id}"
+                 first: crm resource stop {id} && crm_resource --wait && crm configure delete {id}"
             )));
         }
         if let Some(text) = reader_address {

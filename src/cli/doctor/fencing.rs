@@ -7,7 +7,7 @@ use super::Seen;
 use super::fencing_levels;
 use super::finding::Finding;
 use crate::cluster::configuration::Resource;
-use crate::cluster::fencing::connectivity_check;
+use crate::cluster::fencing::{WATCHDOG_AGENT, connectivity_check};
 use crate::cluster::xml::Element;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
@@ -102,15 +102,14 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
                     primary (split-brain)";
         return vec![Finding::critical(text).next(format!("crm_attribute --name {name} --delete"))];
     }
-    if context.has_watchdogs() {
-        return Vec::new();
-    }
     let mut resources = context.configuration.resources();
-    resources.retain(Resource::is_fence_device);
+    resources.retain(|resource| resource.is_fence_device() && resource.agent != WATCHDOG_AGENT);
     let is_person = |resource: &Resource| resource.parameters.get("backend").is_some_and(|name| name == "manual");
     let people = resources.iter().any(is_person);
     let devices: Vec<String> = resources.into_iter().map(|resource| resource.id).collect();
-    if devices.is_empty() {
+    if devices.is_empty() && context.has_watchdogs() {
+        return Vec::new();
+    } else if devices.is_empty() {
         let text = "no fencing device is configured: the resources of a failed node are never started on another \
                     node. See /usr/share/doc/baton/crm-examples for an example of each device type";
         return vec![Finding::critical(text)];
@@ -122,7 +121,9 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         .chain(&check)
         .filter_map(|device| stopped(context, device));
     let known = seen.fencing.iter().flat_map(|fencing| {
-        let nodes = fencing.devices.iter().filter_map(|(node, able)| {
+        let nodes = fencing.devices.iter();
+        let nodes = nodes.filter(|(_, able)| !able.is_empty() || !context.has_watchdogs());
+        let nodes = nodes.filter_map(|(node, able)| {
             fencing_levels::unusable(&context.configuration, node, able).or_else(|| target(fencing, node, able))
         });
         let unproven = devices.iter().filter_map(|device| unproven(context, fencing, device));

@@ -68,7 +68,7 @@ pub(super) fn advice(seen: &Seen<'_>) -> Vec<Problem> {
     if !without_fallback.is_empty() {
         let text = format!(
             "there is only one fence device for {}. If it fails together with its node, as a BMC does in a power cut, writes \
-             stop until you run `baton confirm-off`. Add a second device, such as a PDU, or watchdogs: see docs/fencing.md",
+             stop until you run `baton confirm-off`. Add a second device, such as a PDU: see docs/fencing.md",
             without_fallback.join(", ")
         );
         advice.push(Problem::everywhere(text, None));

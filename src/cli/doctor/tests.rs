@@ -296,6 +296,12 @@ fn fencing_must_reach_every_node_and_have_worked() {
     repeated.attempts.push(attempt("n2", false, "2026-08-03 14:00:00"));
     assert_eq!(examine(HEALTHY, THREE, repeated), []);
 
+    let timeout = r#"<nvpair name="stonith-watchdog-timeout" value="40s"/></cluster_property_set>"#;
+    let with_watchdogs = HEALTHY.replace("</cluster_property_set>", timeout);
+    let mut partly = never();
+    partly.devices[2].1.clear();
+    finds(&examine(&with_watchdogs, THREE, partly), "is untested", "--reboot n2");
+
     let none = HEALTHY.replace(r#"class="stonith" type="fence_baton""#, r#"class="ocf" type="Dummy""#);
     let found = examine(&none, THREE, proven());
     assert!(found[0].trouble.problem.contains("no fencing device"), "{found:?}");

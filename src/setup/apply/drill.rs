@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::pacemaker;
-use crate::cluster::fencing::{FENCING_DELAY, priority_delay};
+use crate::cluster::fencing::{FENCING_DELAY, priority_delay, watchdog_timeout};
 use crate::cluster::totem::Totem;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
@@ -71,6 +71,10 @@ fn fence(context: &mut ClusterContext, drill: &Drill) -> Result<Health> {
     }
     let took = began.elapsed();
     output::say(&format!("{node} was fenced in {}, and is booting.", seconds(took)));
+    let is_by_watchdog = watchdog_timeout(&context.configuration).is_some_and(|timeout| took >= timeout);
+    if is_by_watchdog {
+        output::say("That is as long as the watchdog takes, so no fence device counts as tested.");
+    }
     // The result travels through Corosync, which delivers nothing until it has declared the node lost.
     let until_off = took.saturating_sub(totem.shortest_detection());
     adapt_fencing_delay(context, drill, timing::fencing_delay(until_off))?;
@@ -81,10 +85,12 @@ fn fence(context: &mut ClusterContext, drill: &Drill) -> Result<Health> {
             .is_ok_and(|status| status.node(node).is_some_and(|node| node.is_ready()))
             .then_some(()))
     })?;
-    let deadline = Deadline::after(FENCE_LIMIT);
-    // Without the record, `baton doctor` only asks for another test.
-    let _ = fence_test::devices(context, node, deadline)
-        .and_then(|devices| fence_test::remember(context, &devices, deadline));
+    if !is_by_watchdog {
+        let deadline = Deadline::after(FENCE_LIMIT);
+        // Without the record, `baton doctor` only asks for another test.
+        let _ = fence_test::devices(context, node, deadline)
+            .and_then(|devices| fence_test::remember(context, &devices, deadline));
+    }
     output::say(&format!("{node} is back after {}.", seconds(began.elapsed())));
     require_success(standby::resume(context, node)?, &format!("baton unstandby {node}"))
 }

@@ -60,7 +60,7 @@ fn devices_in_order(context: &ClusterContext) -> Result<Vec<(String, FenceDevice
     let (mut devices, mut watchdog) = (Vec::new(), None);
     for resource in context.configuration.resources() {
         let device = FenceDevice::of(&resource);
-        if resource.agent == fencing_resources::WATCHDOG_AGENT {
+        if resource.agent == fencing::WATCHDOG_AGENT {
             watchdog = Some(device);
         } else if resource.is_fence_device() && !device.is_manual() {
             devices.push((resource.id, device));
@@ -71,7 +71,7 @@ fn devices_in_order(context: &ClusterContext) -> Result<Vec<(String, FenceDevice
             pacemaker::load(&[fencing_resources::watchdog()])?;
         }
         let for_all_nodes = FenceDevice {
-            agent: fencing_resources::WATCHDOG_AGENT.to_owned(),
+            agent: fencing::WATCHDOG_AGENT.to_owned(),
             options: Vec::new(),
         };
         devices.push((

@@ -3,13 +3,12 @@
 use std::net::IpAddr;
 
 use crate::cluster::crm::{Object, operation, pairs};
-use crate::cluster::fencing::CONNECTIVITY_BACKEND;
+use crate::cluster::fencing::{CONNECTIVITY_BACKEND, WATCHDOG_AGENT};
 use crate::setup::spec::{ClusterSpec, Mode};
 
 pub(crate) const CONNECTIVITY_CHECK: &str = "connectivity-check";
 /// Pacemaker accepts no other ID for its watchdog device.
 pub(crate) const WATCHDOG: &str = "watchdog";
-pub(crate) const WATCHDOG_AGENT: &str = "stonith:fence_watchdog";
 const REBOOT_ATTEMPTS: &str = "pcmk_reboot_retries";
 
 /// It fails on purpose, so Pacemaker must not retry it, nor cut its wait short.

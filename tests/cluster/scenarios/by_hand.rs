@@ -93,7 +93,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         script: &[
             FENCED_NODES_STAY_OFF,
             Pause,
-            Cluster("crm --wait resource stop db-clone"),
+            Cluster("crm resource stop db-clone && crm_resource --wait"),
             ShutDownAll,
             Hit(Replica, PowerOn),
             Hit(Sibling, PowerOn),
