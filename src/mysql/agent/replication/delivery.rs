@@ -84,7 +84,8 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
         ));
         return Ok(true);
     }
-    if semi_sync.clients < waits {
+    // A primary that is cut off would wait for each replica, and only then give up its role.
+    if semi_sync.clients < waits || connectivity.is_cut_off() {
         return Ok(false);
     }
     let found = deliveries(resource, epoch, &server.binlog_position, ASK);
