@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use lab::screen::{Colour, Screen};
+use lab::writer::Pace;
 use lab::{Lab, Node, Result};
 
 use crate::fixture::{Fixture, Timing};
@@ -67,6 +68,7 @@ fn measure(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
         return Err("none of these scenarios has a bound with this --timing and LAB_SIZE".to_owned());
     }
     let mut fixture = Fixture::set_up(screen, lab, options.timing)?;
+    fixture.pace = Pace::Timing;
     let mut all_hold = true;
     for (scenario, mut bound) in bounds {
         if scenario.name == CRASH && options.timing == Timing::Default {

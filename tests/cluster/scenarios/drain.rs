@@ -4,7 +4,7 @@ use lab::family::{Words, both};
 
 use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{APrimary, NoFailover, PrimaryOn, Prints, Whole};
-use crate::script::Step::{Baton, Cluster, Drained, Expect, Leave, Session, Shell};
+use crate::script::Step::{Baton, Cluster, Drained, Expect, Leave, Session, Shell, Write};
 use crate::script::Who::{Primary, Replica};
 
 const OPEN_TRANSACTION: Words = both("BEGIN; INSERT INTO app.writes VALUES (4200000000, 0)");
@@ -40,6 +40,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Drained(Replica, "switchover {replica} --yes"),
             Expect(PrimaryOn(Replica)),
             Expect(Whole),
+            // Until the new primary has added its promotion to the history, a demotion does that, and takes longer.
+            Write(7),
             Drained(Replica, "standby {replica} --yes"),
             Expect(APrimary),
             Baton(Replica, "unstandby {replica}"),

@@ -38,6 +38,8 @@ const REST: Duration = Duration::from_millis(400);
 const SHORT_REST: Duration = Duration::from_millis(10);
 /// The same, under steady load: eight clients then commit several hundred times a second.
 const LOAD_REST: Duration = Duration::from_millis(5);
+/// The same, for a benchmark: eight clients then time a pause to 5 ms.
+const TIMING_REST: Duration = Duration::from_millis(40);
 /// What the cluster is told to do begins within this time.
 const MOMENT: Duration = Duration::from_secs(1);
 
@@ -47,6 +49,8 @@ pub enum Pace {
     Single,
     /// Busy only while something happens.
     Light,
+    /// Never long at rest, and quick to reconnect, so that a pause is the cluster's and not the clients'.
+    Timing,
     SteadyLoad,
 }
 
@@ -116,10 +120,11 @@ impl Shared {
 
     /// Between two inserts, unless clients are told to hurry.
     fn rest(&self) {
-        if self.pace == Pace::SteadyLoad {
-            return pause(LOAD_REST);
+        match self.pace {
+            Pace::SteadyLoad => return pause(LOAD_REST),
+            Pace::Timing => return pause(TIMING_REST),
+            Pace::Single | Pace::Light => pause(SHORT_REST),
         }
-        pause(SHORT_REST);
         let until = self.hurry.lock().unwrap_or_else(PoisonError::into_inner);
         let calm = |until: &mut Instant| *until < Instant::now();
         drop(self.told_to_hurry.wait_timeout_while(until, REST, calm));
@@ -226,10 +231,9 @@ fn write_until(shared: &Shared, endpoint: &Endpoint, writer: u32) {
             Some(Err(error)) => shared.heard().failed("connecting", &error),
             None => {}
         }
-        pause(if shared.pace == Pace::SteadyLoad {
-            RETRY
-        } else {
-            LAZY_RETRY
+        pause(match shared.pace {
+            Pace::SteadyLoad | Pace::Timing => RETRY,
+            Pace::Single | Pace::Light => LAZY_RETRY,
         });
     }
 }
