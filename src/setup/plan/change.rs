@@ -192,7 +192,6 @@ impl Change {
 
     /// The equivalent shell commands for `--dry-run`, without secrets.
     pub(crate) fn commands(&self) -> String {
-        let standby = |node: &str, how: &str| format!("crm_attribute --node {node} --name standby {how}");
         match self {
             Change::InstallBaton => format!(
                 "# Unless they exist: {}, {}, {}",
@@ -262,6 +261,10 @@ impl Change {
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
+}
+
+fn standby(node: &str, how: &str) -> String {
+    format!("crm_attribute --node {node} --name standby {how}")
 }
 
 fn reset_commands() -> String {
