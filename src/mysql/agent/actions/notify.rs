@@ -164,7 +164,10 @@ fn before_stop(resource: &Resource<'_>) -> Result<()> {
     if stopped.iter().any(|node| node == resource.cluster.own_name()) {
         return resource.cluster.set_readable(false);
     }
-    check_replicas(resource, &[])
+    let checked = check_replicas(resource, &[]);
+    // On a slow node, the announcement has expired by now. A monitor would undo the change before Pacemaker has recalculated
+    // its transition, and the stop would never begin.
+    resource.store.announce_stops(&stopped).and(checked)
 }
 
 /// The primary checks its list at once. `stopped` are the nodes whose server was just stopped or fenced.
