@@ -12,7 +12,7 @@ declare -A machines
 make_root() {
     rm -rf "$work" && mkdir -p "$work"
     mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io --skip=cleanup/apt \
-        --aptopt='Acquire::Check-Valid-Until "false"' --include=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown \
+        --aptopt='Acquire::Check-Valid-Until "false"' --include=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown,ipmitool \
         --customize-hook='copy-in vagrant/bare/packages.sh /root' \
         --customize-hook="LAB_FLAVOUR=$flavour container= chroot \"\$1\" /root/packages.sh >/dev/null" \
         "$flavour" "$work/root"
@@ -81,7 +81,7 @@ emulate() {
     trap 'say "FAILED in line $LINENO; their consoles: $work/n*.log"' ERR
     if [[ $$ != 1 ]]; then
         tests/setup machines
-        [[ $work/complete -nt vagrant/bare/packages.sh ]] || make_root
+        [[ $work/complete -nt vagrant/bare/packages.sh && $work/complete -nt tests/emulated.sh ]] || make_root
         exec unshare --net --pid --kill-child "tests/${0##*/}"
     fi
     trap exit INT TERM
