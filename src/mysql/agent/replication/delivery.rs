@@ -84,8 +84,8 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
         ));
         return Ok(true);
     }
-    // A primary that is cut off would wait for each replica, and only then give up its role.
-    if semi_sync.clients < waits || connectivity.is_cut_off() {
+    // A primary that is being cut off would wait for each replica in every monitor, and give up its role that much later.
+    if semi_sync.clients < waits || connectivity.has_better_peer() {
         return Ok(false);
     }
     let found = deliveries(resource, epoch, &server.binlog_position, ASK);
