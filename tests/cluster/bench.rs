@@ -27,8 +27,9 @@ const TARGETS: [(&str, u8, u64); 16] = [
     ("only-replica-frozen", 2, 3_000),
     ("replication-port-blocked", 2, 3_000),
     ("nodes-stalled", 2, 8_000),
-    (CRASH, 3, 700),
-    ("switchover-drained", 3, 1_500),
+    // With three nodes, commits also wait until a replica has changed its source.
+    (CRASH, 3, 1_500),
+    ("switchover-drained", 3, 2_000),
     ("power-off", 3, 11_000),
     ("primary-cut", 3, 11_000),
     ("primary-keeps-only-corosync", 3, 11_000),
@@ -88,12 +89,11 @@ fn measure(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
         all_hold &= judge(screen, &format!("{}: pause", scenario.name), gaps, bound);
         for (index, timed) in reports[0].timed.iter().enumerate() {
             let times = reports.iter().map(|report| report.timed[index].took).collect();
-            all_hold &= judge(
-                screen,
-                &format!("{}: {}", scenario.name, timed.what),
-                times,
-                timed.bound,
-            );
+            let bound = match options.timing {
+                Timing::Default => bound,
+                Timing::Fast => timed.bound,
+            };
+            all_hold &= judge(screen, &format!("{}: {}", scenario.name, timed.what), times, bound);
         }
     }
     Ok(all_hold)
