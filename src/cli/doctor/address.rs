@@ -2,7 +2,7 @@
 
 use super::Seen;
 use super::finding::Finding;
-use crate::cluster::configuration::{Constraint, Resource};
+use crate::cluster::configuration::{Constraint, Resource, writable_attribute};
 use crate::context::{ClusterContext, is_address};
 
 pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
@@ -14,20 +14,37 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         .into_iter()
         .filter(|resource| is_address(resource) && !following.contains(resource) && !is_placed(context, resource));
     let lost = lost.map(|address| {
-        let (ip, id, top) = (ip(&address), &address.id, &context.resource.top);
+        let (ip, id) = (ip(&address), &address.id);
         let text = format!(
             "virtual IP {ip} ({id}) is not colocated with the primary: clients may reach a replica, or no server at \
              all"
         );
-        let xml = format!(
-            "<rsc_colocation id=\"{id}-with-primary\" rsc=\"{}\" with-rsc=\"{top}\" with-rsc-role=\"Promoted\" \
-             score=\"INFINITY\"/>",
-            address.top
-        );
-        Finding::critical(text).next(super::finding::typed(&create(&xml)))
+        Finding::critical(text).next(super::finding::typed(&create(&placement(&context.resource, &address))))
     });
-    let late = following.iter().filter_map(|address| order(context, address));
+    // Without promotions, the location rule keeps an address from starting early.
+    let ordered = following.iter().filter(|_| !context.resource.is_dual_primary());
+    let late = ordered.filter_map(|address| order(context, address));
     lost.chain(late).collect()
+}
+
+/// The constraint that makes an address follow a database.
+fn placement(database: &Resource, address: &Resource) -> String {
+    let (id, top) = (&address.id, &address.top);
+    if !database.is_dual_primary() {
+        return format!(
+            "<rsc_colocation id=\"{id}-with-primary\" rsc=\"{top}\" with-rsc=\"{}\" with-rsc-role=\"Promoted\" \
+             score=\"INFINITY\"/>",
+            database.top
+        );
+    }
+    let attribute = writable_attribute(&database.id);
+    format!(
+        "<rsc_location id=\"{id}-where-writable\" rsc=\"{top}\">\
+         <rule id=\"{id}-rule\" score=\"-INFINITY\" boolean-op=\"or\">\
+         <expression id=\"{id}-unknown\" attribute=\"{attribute}\" operation=\"not_defined\"/>\
+         <expression id=\"{id}-read-only\" attribute=\"{attribute}\" operation=\"ne\" value=\"1\"/>\
+         </rule></rsc_location>"
+    )
 }
 
 pub(super) fn ip(address: &Resource) -> &str {

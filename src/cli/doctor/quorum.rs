@@ -41,7 +41,8 @@ fn arithmetic(votes: Votes) -> Option<Finding> {
 
 /// What decides when two nodes do not reach each other.
 fn split(context: &ClusterContext) -> Vec<Finding> {
-    let is_set = |value: Option<&str>| value.is_some_and(|value| value.contains(|c| matches!(c, '1'..='9')));
+    let is_positive = |value: &str| value.contains("INFINITY") || value.contains(|c| matches!(c, '1'..='9'));
+    let is_set = |value: Option<&str>| value.is_some_and(|value| is_positive(value) && !value.starts_with('-'));
     let mut found = Vec::new();
     if !is_set(context.configuration.option("priority-fencing-delay")) {
         let text = "if the link between the nodes fails, each tries to fence the other, and the primary may lose that \
