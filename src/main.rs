@@ -17,6 +17,7 @@ mod context;
 mod error;
 mod fence;
 mod floating_ip;
+mod format;
 mod health;
 mod mysql;
 mod observer;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::receiver::Receiver;
 use crate::error::{Error, Result};
+use crate::format::{self, Defect};
 use crate::ocf::params::parse_time;
 use crate::output;
 use crate::sys::files;
@@ -94,17 +95,21 @@ impl AlertConfig {
         let Some(bytes) = files::read(Path::new(FILE))? else {
             return Ok(None);
         };
-        // The parser's message could quote a URL.
-        serde_json::from_slice(&bytes).map(Some).map_err(|error| {
-            let line = error.line();
+        format::value(&bytes).map(Some).map_err(|defect| {
+            let why = match defect {
+                // The parser's message could quote a URL.
+                Defect::Corrupt(error) if error.line() > 0 => format!("see line {}", error.line()),
+                Defect::Corrupt(_) => "a setting is missing or unknown".to_owned(),
+                other => other.to_string(),
+            };
             Error::State(format!(
-                "{FILE} is not valid in line {line}: run `baton alerts set` to replace it"
+                "{FILE} is not valid ({why}): run `baton alerts set` to replace it"
             ))
         })
     }
 
     pub(crate) fn text(&self) -> String {
-        output::shown(self).unwrap_or_default() + "\n"
+        output::shown(&format::versioned(self)).unwrap_or_default() + "\n"
     }
 
     pub(crate) fn delay(&self) -> Duration {

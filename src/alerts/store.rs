@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::ledger::Ledger;
 use crate::cluster::{Cluster, Tools, escape_non_ascii};
 use crate::error::{Error, Result};
+use crate::format::{self, Defect};
 use crate::ocf::env::Env;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
@@ -34,11 +35,14 @@ impl Store {
         }
     }
 
-    /// The ledger of each node that takes part.
+    /// The ledger of each node that takes part. One in a later format is left out: both nodes then send, and no alert is lost.
     pub(crate) fn published(&self) -> Result<BTreeMap<String, Ledger>> {
         let values = self.cluster().private_of_all(&self.attribute())?;
-        let parse = |(node, json): (String, String)| (node, serde_json::from_str(&json).unwrap_or_default());
-        Ok(values.into_iter().map(parse).collect())
+        let parse = |(node, json): (String, String)| match format::value(json) {
+            Err(Defect::UnknownFormat(_)) => None,
+            ledger => Some((node, ledger.unwrap_or_default())),
+        };
+        Ok(values.into_iter().filter_map(parse).collect())
     }
 
     pub(super) fn publish(&self, ledger: &Ledger) -> Result<()> {
@@ -52,7 +56,7 @@ impl Store {
     /// An unreadable file costs a repeated alert at most.
     pub(crate) fn load(&self) -> Ledger {
         let bytes = files::read(&ledger_file(&self.resource)).ok().flatten();
-        serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default()
+        format::value(bytes.unwrap_or_default()).unwrap_or_default()
     }
 
     pub(super) fn save(&self, ledger: &Ledger) -> Result<()> {
@@ -71,6 +75,7 @@ impl Store {
 }
 
 fn encode(ledger: &Ledger) -> Result<String> {
-    let json = serde_json::to_string(ledger).map_err(|error| Error::os("encoding the alerts", error))?;
+    let json =
+        serde_json::to_string(&format::versioned(ledger)).map_err(|error| Error::os("encoding the alerts", error))?;
     Ok(escape_non_ascii(&json))
 }

@@ -13,6 +13,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use crate::error::{Error, Result};
+use crate::format;
 use crate::health::Health;
 use crate::health::snapshot::{DIRECTORY, MAX_AGE, Snapshot, drain_file};
 use crate::platform::systemd::OBSERVER;
@@ -66,7 +67,7 @@ fn load(directory: &Path, resource: Option<&str>) -> Result<Snapshot> {
     };
     let json = files::read(&directory.join(format!("{resource}.json")))?.unwrap_or_default();
     // The parser's message would quote the file.
-    let snapshot = serde_json::from_slice::<Snapshot>(&json);
+    let snapshot = format::value::<Snapshot>(&json);
     let mut snapshot = snapshot.map_err(|_| unavailable("the last observation is unreadable".to_owned()))?;
     let drained_until =
         files::read(&drain_file(directory, resource))?.and_then(|text| serde_json::from_slice(&text).ok());

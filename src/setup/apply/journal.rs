@@ -5,12 +5,14 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::files::{backup_of, needs_backup};
 use super::{host, pacemaker};
 use crate::cluster::corosync;
 use crate::error::{Error, Result};
+use crate::format::{self, Defect};
 use crate::mysql::admin::{provision, tuning};
 use crate::output;
 use crate::setup::facts::node::corosync_conf;
@@ -126,13 +128,29 @@ pub(crate) fn read() -> Result<Vec<Change>> {
     let Some(json) = files::read(Path::new(JOURNAL))? else {
         return Ok(Vec::new());
     };
-    let unreadable = |_| Error::State(format!("{JOURNAL} is unreadable: delete it, and rerun this command"));
-    parse(&json).map_err(unreadable)
+    parse(&json).map_err(|defect| match defect {
+        Defect::UnknownFormat(_) => Error::State(format!(
+            "{JOURNAL} is from an interrupted setup of a later version of baton: rerun that version"
+        )),
+        // The parser's message could quote a secret.
+        _ => Error::State(format!("{JOURNAL} is unreadable: delete it, and rerun this command")),
+    })
 }
 
-/// Also reads the format of earlier releases, whose files all belonged to root, and whose server had the default paths.
-fn parse(json: &[u8]) -> serde_json::Result<Vec<Change>> {
-    let mut changes: Vec<Value> = serde_json::from_slice(json)?;
+#[derive(Serialize, Deserialize)]
+struct Stored<T> {
+    changes: T,
+}
+
+fn parse(json: &[u8]) -> std::result::Result<Vec<Change>, Defect> {
+    match format::parse(json)? {
+        Value::Array(changes) => Ok(migrate(changes)?),
+        object => format::current(object).map(|stored: Stored<_>| stored.changes),
+    }
+}
+
+/// Earlier releases stored a bare list. In the first of them, all files belonged to root, and the server had the default paths.
+fn migrate(mut changes: Vec<Value>) -> serde_json::Result<Vec<Change>> {
     for change in &mut changes {
         if change == "CancelAwaitData" {
             *change = json!({"CancelAwaitData": {}});
@@ -147,7 +165,11 @@ fn parse(json: &[u8]) -> serde_json::Result<Vec<Change>> {
 
 fn write(journal: &[Change]) -> Result<()> {
     files::private_directory(Path::new(JOURNAL).parent().unwrap_or(Path::new("/")))?;
-    files::replace(Path::new(JOURNAL), output::shown(&journal)?.as_bytes())
+    files::replace(Path::new(JOURNAL), encode(journal)?.as_bytes())
+}
+
+fn encode(changes: &[Change]) -> Result<String> {
+    output::shown(&format::versioned(&Stored { changes }))
 }
 
 #[cfg(test)]
@@ -170,6 +192,9 @@ mod tests {
             (1829, 0o644, (0, 0))
         );
         // A rollback stores the remaining changes in the current format.
-        assert!(parse(output::shown(&replica).unwrap().as_bytes()).unwrap() == replica);
+        let current = encode(&replica).unwrap();
+        assert!(parse(current.as_bytes()).unwrap() == replica);
+        let later = current.replace("\"format\": 2", "\"format\": 3");
+        assert!(matches!(parse(later.as_bytes()), Err(Defect::UnknownFormat(_))));
     }
 }
