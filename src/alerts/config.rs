@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::mail;
 use super::receiver::Receiver;
 use crate::error::{Error, Result};
 use crate::format::{self, Defect};
 use crate::ocf::params::parse_time;
 use crate::output;
-use crate::sys::files;
+use crate::sys::{files, text};
 
 pub(crate) const FILE: &str = "/etc/baton/alerts.json";
 /// Longer than the problems of a failover last.
@@ -26,7 +27,7 @@ pub(crate) struct AlertConfig {
 #[derive(clap::Args)]
 pub(crate) struct AlertOptions {
     /// Send alerts to this address with sendmail; repeatable
-    #[arg(long, value_name = "ADDRESS", value_delimiter = ',')]
+    #[arg(long, value_name = "ADDRESS")]
     mail: Vec<String>,
     /// Post alerts as JSON to this URL, such as an incoming webhook of Slack or Mattermost; repeatable
     #[arg(long, value_name = "URL")]
@@ -53,7 +54,8 @@ impl AlertOptions {
             urls.extend(read_urls(path)?);
         }
         let mut receivers = Vec::new();
-        let mail = self.mail.iter().map(|address| Receiver::mail(address));
+        let addresses = self.mail.iter().flat_map(|list| mail::split_list(list));
+        let mail = addresses.map(|address| Receiver::mail(&address));
         let webhooks = urls.iter().map(|url| Receiver::webhook(url));
         let programs = self.program.iter().map(|command| Receiver::program(command));
         for receiver in mail.chain(webhooks).chain(programs) {
@@ -77,12 +79,7 @@ impl AlertOptions {
 
 fn read_urls(path: &Path) -> Result<Vec<String>> {
     let text = files::read_secret("webhook-file", path)?;
-    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
-    let urls = Vec::from_iter(
-        lines
-            .filter(|line| !line.is_empty() && !line.starts_with('#'))
-            .map(str::to_owned),
-    );
+    let urls = Vec::from_iter(text::entries(&text).map(|(line, _)| line.to_owned()));
     if urls.is_empty() {
         return Err(Error::State(format!("{} contains no webhook URL", path.display())));
     }

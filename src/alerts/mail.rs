@@ -10,6 +10,22 @@ use crate::sys::deadline::Deadline;
 
 const SENDMAIL: &str = "/usr/sbin/sendmail";
 
+/// Splits at commas, except those of a name as in `Doe, Jane <jane@example.com>`. A local user such as `root` is in lower case.
+pub(super) fn split_list(list: &str) -> Vec<String> {
+    let mut entries: Vec<String> = Vec::new();
+    for piece in list.split(',') {
+        let is_name = |entry: &&mut String| {
+            let is_capitalized = entry.trim_start().starts_with(|c: char| c.is_uppercase() || c == '"');
+            is_capitalized && !entry.contains(['@', '<']) && list.contains('<')
+        };
+        match entries.last_mut().filter(is_name) {
+            Some(name) => *name += &format!(",{piece}"),
+            None => entries.push(piece.to_owned()),
+        }
+    }
+    entries
+}
+
 /// Accepts `NAME <ADDRESS>` too. Nothing in the result can start another header or an option of sendmail.
 pub(super) fn parse_address(text: &str) -> Result<String> {
     let bracketed = text.trim().strip_suffix('>').and_then(|rest| rest.rsplit_once('<'));
@@ -57,4 +73,24 @@ pub(super) fn message(address: &str, alert: &Alert) -> String {
         }
     }
     paragraphs.join("\n\n") + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_comma_separates_receivers_and_not_the_parts_of_a_name() {
+        for (list, expected) in [
+            ("Doe, Jane <j@example.com>", "j@example.com"),
+            ("\"doe, jane\" <j@example.com>, root", "j@example.com root"),
+            (
+                "root, Jane <j@example.com>,Ops@example.com",
+                "root j@example.com Ops@example.com",
+            ),
+        ] {
+            let addresses = Vec::from_iter(split_list(list).iter().map(|entry| parse_address(entry).unwrap()));
+            assert_eq!(addresses.join(" "), expected);
+        }
+    }
 }

@@ -9,6 +9,7 @@ use super::metadata;
 use super::options::{self, Action, FenceOption, Kind, Values, on_command_line};
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
+use crate::sys::text;
 use clap::builder::PossibleValue;
 use clap::{Arg, ArgAction, Command};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -37,7 +38,18 @@ pub(crate) fn gather(arguments: &[String]) -> Result<Given> {
         return Ok(Given::Text(command().render_help().to_string()));
     }
     let text = whole(stdin.lock(), Deadline::after(INPUT_LIMIT))?;
-    Ok(from_lines(&String::from_utf8_lossy(&text)))
+    let text = String::from_utf8_lossy(&text);
+    if text.contains('\0') {
+        return Err(Error::State(
+            "the options on stdin are UTF-16: save them as UTF-8".to_owned(),
+        ));
+    }
+    if text::entries(&text).next().is_none() {
+        return Err(Error::State(
+            "no options were given, as arguments or on stdin: see fence_baton --help".to_owned(),
+        ));
+    }
+    Ok(from_lines(&text))
 }
 
 /// Everything up to the end of the input. Whoever started us and never closes its end cannot hold us.
@@ -65,11 +77,7 @@ fn whole(mut input: impl Read + AsFd, deadline: Deadline) -> Result<Vec<u8>> {
 fn from_lines(text: &str) -> Given {
     let mut values = Values::default();
     let mut warnings = Vec::new();
-    for line in text
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.is_empty() && !line.starts_with('#'))
-    {
+    for (line, _) in text::entries(text) {
         let Some((name, value)) = line.split_once('=') else {
             // Not repeated: the line might be half of a password.
             warnings.push("ignoring a line on stdin that has no \"=\"".to_owned());

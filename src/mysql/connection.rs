@@ -11,7 +11,7 @@ use std::time::Duration;
 use mysql::prelude::Queryable;
 use mysql::{ClientIdentity, Conn, OptsBuilder, SslOpts, Value};
 
-use self::errors::{classify, silent};
+use self::errors::{classify, silent, with_password_hint};
 use crate::error::{Error, Result};
 use crate::mysql::config::credentials::{Login, Secret};
 use crate::sys::limit::within;
@@ -201,7 +201,7 @@ impl Connection {
                 driver,
                 address: address.clone(),
             }),
-            Some(Err(error)) => Err(classify(error, "connecting", address)),
+            Some(Err(error)) => Err(with_password_hint(classify(error, "connecting", address), login)),
             None => Err(silent(address, "connecting")),
         }
     }

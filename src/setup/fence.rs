@@ -13,7 +13,7 @@ use crate::platform::install::RUNNING;
 use crate::redact::scrub::Scrubber;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
-use crate::sys::files;
+use crate::sys::{files, text};
 
 /// With this option, Pacemaker asks the device which nodes it can fence.
 const HOST_CHECK: &str = "pcmk_host_check";
@@ -197,10 +197,8 @@ fn hosts<'a>(option: &str, value: &'a str) -> impl Iterator<Item = &'a str> {
 pub(crate) fn read_file(path: &Path) -> Result<Vec<FenceDevice>> {
     let text = files::read_secret("--fence-file", path)?;
     let mut devices = Vec::new();
-    for (line, number) in text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..) {
-        if !line.is_empty() && !line.starts_with('#') {
-            devices.push(FenceDevice::parse(line).during(format!("{}, line {number}", path.display()))?);
-        }
+    for (line, number) in text::entries(&text) {
+        devices.push(FenceDevice::parse(line).during(format!("{}, line {number}", path.display()))?);
     }
     if devices.is_empty() {
         let message = format!(

@@ -138,6 +138,11 @@ pub(crate) fn read_secret(parameter: &str, path: &Path) -> Result<String> {
         what: format!("parameter {parameter}=\"{}\"", path.display()),
         hint,
     };
+    if path.is_symlink() {
+        return Err(refused(
+            "it is a symbolic link, which is not followed: name the file itself".to_owned(),
+        ));
+    }
     let mut file = open_regular(path).map_err(|error| refused(format!("the file cannot be opened: {error}")))?;
     let metadata = file.metadata().map_err(|error| refused(error.to_string()))?;
     let mode = metadata.mode() & 0o7777;
@@ -149,9 +154,9 @@ pub(crate) fn read_secret(parameter: &str, path: &Path) -> Result<String> {
             metadata.uid()
         )));
     }
-    let mut text = String::new();
-    file.read_to_string(&mut text)
-        .map_err(|error| refused(error.to_string()))?;
+    let mut bytes = Vec::new();
+    let text = file.read_to_end(&mut bytes).and_then(|_| super::text::decode(bytes));
+    let text = text.map_err(|error| refused(error.to_string()))?;
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
 }
 

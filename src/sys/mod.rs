@@ -20,4 +20,5 @@ pub(crate) mod script;
 pub(crate) mod signals;
 pub(crate) mod sockets;
 mod stream;
+pub(crate) mod text;
 pub(crate) mod tls;

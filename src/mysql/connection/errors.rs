@@ -6,7 +6,9 @@ use mysql::DriverError;
 
 use super::Address;
 use crate::error::Error;
+use crate::mysql::config::credentials::{Login, Secret};
 
+const ACCESS_DENIED: u16 = 1045;
 /// Errors by which a server says that it is full, before anyone is logged in: ER_CON_COUNT_ERROR,
 /// ER_USER_LIMIT_REACHED.
 const FULL: [u16; 2] = [1040, 1203];
@@ -48,6 +50,24 @@ pub(super) fn classify(error: mysql::Error, shown: &str, address: &Address) -> E
             message: format!("{shown}: {other}"),
         },
     }
+}
+
+/// A password is used exactly as it is in its file, where some characters are hard to see.
+pub(super) fn with_password_hint(mut error: Error, login: &Login) -> Error {
+    let password = login.password.as_ref().map_or("", Secret::reveal);
+    if let Error::Sql {
+        code: ACCESS_DENIED,
+        message,
+        ..
+    } = &mut error
+    {
+        if password.starts_with('\u{feff}') {
+            *message += "; the password file begins with a byte order mark: save it without one";
+        } else if password.trim() != password {
+            *message += "; the password begins or ends with white space: remove that from its file";
+        }
+    }
+    error
 }
 
 pub(super) fn silent(address: &Address, doing: &str) -> Error {
