@@ -12,6 +12,7 @@ use crate::alerts::store::Store;
 use crate::cluster::published_file;
 use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
+use crate::format;
 use crate::health::Health;
 use crate::health::service::Service;
 use crate::health::snapshot::{DIRECTORY, Snapshot};
@@ -134,8 +135,11 @@ impl Observer {
         } else if self.server_responded && !self.outlasts_election.expired() {
             return Ok(());
         }
-        let json =
-            serde_json::to_vec(&snapshot.without_rows()).map_err(|error| Error::os("encoding the snapshot", error))?;
+        // A backlog from a peer that is rejoining must not send away the clients that this node has already.
+        self.has_all_clients = snapshot.is_only_primary() && (self.has_all_clients || !snapshot.is_behind_peer);
+        snapshot.is_behind_peer &= !self.has_all_clients;
+        let json = serde_json::to_vec(&format::versioned(&snapshot.public()))
+            .map_err(|error| Error::os("encoding the snapshot", error))?;
         let _ = self.alerts.try_send(snapshot);
         files::create_parent(&self.file())?;
         files::replace_public(&self.file(), &json)

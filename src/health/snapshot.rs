@@ -14,6 +14,7 @@ use crate::mysql::history::Promotion;
 use crate::mysql::stored;
 use crate::redact::redact_row_data;
 use crate::redact::scrub::Scrubber;
+use crate::redact::{redact_hook_output, redact_row_data};
 
 /// Where the observer keeps `RESOURCE.json`.
 pub(crate) const DIRECTORY: &str = "/run/baton-observer";
@@ -64,15 +65,23 @@ impl Snapshot {
         }
     }
 
-    /// The rows of a conflict are for alerts only.
-    pub(crate) fn without_rows(&self) -> Snapshot {
+    /// For `baton serve`, which has no authentication. The rows of a conflict and the output of a hook are for alerts only.
+    pub(crate) fn public(&self) -> Snapshot {
         let mut public = self.clone();
+        let status = &mut public.status;
+        for problem in status.problems.iter_mut().chain(&mut status.notices) {
+            problem.rows.clear();
+            problem.problem = redact_hook_output(&problem.problem);
+        }
+        for text in status.summary.iter_mut().chain(&mut status.failover.reason) {
+            *text = redact_hook_output(text);
+        }
         public
-            .status
-            .problems
-            .iter_mut()
-            .for_each(|problem| problem.rows.clear());
-        public
+    }
+
+    pub(crate) fn is_only_primary(&self) -> bool {
+        let mut rows = self.status.nodes.iter();
+        rows.all(|row| (row.role == Role::Primary) == (row.node == self.node))
     }
 
     pub(crate) fn own_server_responds(&self) -> bool {

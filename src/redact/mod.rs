@@ -52,6 +52,17 @@ pub(crate) fn redact_row_data(text: &str) -> String {
     text.to_owned()
 }
 
+/// A failed hook's last line of output follows its path and its exit status, and may be anything: a URL with a token, for example.
+pub(crate) fn redact_hook_output(text: &str) -> String {
+    let output = text
+        .find(" hook /")
+        .and_then(|hook| Some(hook + text[hook..].find(": ")?));
+    match output {
+        Some(start) => format!("{} (`baton status` shows its output)", &text[..start]),
+        None => text.to_owned(),
+    }
+}
+
 /// Hides the secrets of these `NAME=VALUE` words in a message. Without quotes, the options of `--fence` become separate arguments,
 /// which an error message would repeat.
 pub(crate) fn redact_arguments(message: &str, arguments: &[String]) -> String {
@@ -84,6 +95,14 @@ mod tests {
         ] {
             assert_eq!(is_public(name, value), public, "{name}={value}");
         }
+    }
+
+    #[test]
+    fn a_hook_is_named_without_its_output() {
+        let failure = "promotion vetoed: the pre-promote hook /etc/baton/dns exited with status 1";
+        let public = redact_hook_output(&format!("{failure}: HTTPError: https://example.net/?key=s3cret"));
+        assert!(public.starts_with(failure) && !public.contains("s3cret"), "{public}");
+        assert_eq!(redact_hook_output(failure), failure);
     }
 
     #[test]

@@ -25,8 +25,9 @@ const WORDS: [&str; 14] = [
 ];
 /// A setting with such a name says where something is, not what.
 const PLACES: [&str; 4] = ["_file", "-file", "_path", "_dir"];
-/// After these, a statement or an address carries a secret in a form of its own.
-const REST_IS_SECRET: [&str; 3] = ["identified ", "<recipient ", "-conflict-rows"];
+/// After these, a statement or an address carries a secret in a form of its own. The last two end the names of attributes that
+/// quote rows.
+const REST_IS_SECRET: [&str; 4] = ["identified ", "<recipient ", "-conflict-rows", "-alerts"];
 /// Switches, and corosync's token, a time.
 const HARMLESS: [&str; 10] = ["", "yes", "no", "on", "off", "true", "false", "0", "1", "***"];
 /// A shorter one would take words out of every line.
@@ -207,6 +208,7 @@ snmp: community=s3cret
 https://root:s3cret@board.example/redfish
 <recipient id="a" value="https://hooks.example/s3cret"/>
 Setting baton-db-conflict-rows[n1] in status: (unset) -> ["n1: id=1, note='s3cret'"]
+Setting baton-db-alerts[n1] in status: (unset) -> {"outbox":[{"details":["n1: id=1, note='s3cret'"]}]}
 ünïcode-passwört: passwort=x token=s3cret"#;
 
     #[test]
