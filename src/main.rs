@@ -24,6 +24,8 @@ mod observer;
 mod ocf;
 mod operations;
 mod output;
+#[cfg(test)]
+mod parser_tests;
 mod platform;
 mod redact;
 mod remote;

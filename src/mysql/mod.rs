@@ -14,6 +14,8 @@ pub(crate) mod dual_primary;
 mod gtid;
 pub(crate) mod history;
 mod node;
+#[cfg(test)]
+mod parser_tests;
 pub(crate) mod reseed;
 pub(crate) mod server;
 mod state;
