@@ -109,7 +109,7 @@ fn report(resolved: &BTreeSet<Key>, winner: &str) -> Health {
     }
     output::say_painted(Colour::Green, &format!("These rows now have the version of {winner}:"));
     for key in resolved.iter().take(LISTED) {
-        output::say(&format!("    {key}"));
+        output::say(&format!("    {}", output::printable(&key.to_string())));
     }
     if resolved.len() > LISTED {
         output::say(&format!("    and {} more", resolved.len() - LISTED));

@@ -82,7 +82,7 @@ fn warn_of_memory_tables(replica: &Replica, text: &str) -> Result<()> {
              replication again. Convert it on the primary, then rebuild this node:"
             ),
         );
-        output::say(&format!("    ALTER TABLE {table} ENGINE=InnoDB"));
+        output::say(&output::printable(&format!("    ALTER TABLE {table} ENGINE=InnoDB")));
     }
     Ok(())
 }

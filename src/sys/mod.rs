@@ -6,6 +6,7 @@ pub(crate) mod deadline;
 pub(crate) mod exit;
 pub(crate) mod files;
 mod greeting;
+pub(crate) mod heartbeat;
 pub(crate) mod http;
 pub(crate) mod limit;
 pub(crate) mod meeting;

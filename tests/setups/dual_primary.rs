@@ -154,6 +154,7 @@ fn go_through_faults(nodes: &Nodes, writers: &Clients) {
     writers.await_commits("n1");
     await_pair(nodes, writers);
     conflicts::resolve_in_favour_of_n2(nodes);
+    conflicts::resolve_reused_unique_key(nodes);
     await_pair(nodes, writers);
     partition(nodes, writers);
     isolation_and_stale_boot(nodes, writers);

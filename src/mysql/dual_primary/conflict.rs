@@ -37,6 +37,8 @@ pub(super) struct Conflict {
     pub(super) missing: Option<Values>,
     /// This node's rows that have one of the unique keys of the incoming row.
     pub(super) duplicates: Vec<Values>,
+    /// Other rows that have one of the unique keys of the missing row. They are only in the way while that exists.
+    pub(super) bystanders: Vec<Values>,
 }
 
 /// A session on the local server, with the tables that it has looked at.
@@ -99,17 +101,24 @@ fn examine(
     {
         missing = Some(before);
     }
+    let mut bystanders = Vec::new();
+    if let Some(row) = &missing {
+        bystanders = rows.colliding(connection, row)?;
+        bystanders.retain(|bystander| !changed.contains(&rows.key(bystander)));
+    }
     let mut duplicates = Vec::new();
     if let Some(row) = &incoming {
         duplicates = rows.colliding(connection, row)?;
         duplicates.retain(|duplicate| !changed.contains(&rows.key(duplicate)));
         changed.insert(rows.key(row));
     }
+    bystanders.retain(|bystander| !duplicates.contains(bystander));
     Ok((missing.is_some() || !duplicates.is_empty()).then_some(Conflict {
         keys,
         incoming,
         missing,
         duplicates,
+        bystanders,
     }))
 }
 

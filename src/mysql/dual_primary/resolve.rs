@@ -22,6 +22,7 @@ use crate::mysql::dialect::table::rows::{Key, Values, as_administrator};
 use crate::mysql::server::{connect, observe};
 use crate::mysql::state::{Server, Thread, format};
 use crate::sys::deadline::Deadline;
+use crate::sys::heartbeat::Heartbeat;
 use crate::sys::{clock, files};
 
 /// For one statement, which may wait for the locks of applications.
@@ -30,6 +31,8 @@ const PEER: Duration = Duration::from_secs(5);
 /// An applier that stopped long ago has much to execute.
 pub(crate) const CATCH_UP: Duration = Duration::from_secs(24 * 3600);
 const STEP: Duration = Duration::from_millis(50);
+/// For the same conflict. Applications may have changed a row just now, so one is not enough.
+const TRIES: u32 = 3;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Request {
@@ -44,6 +47,15 @@ struct Journal {
     winner: String,
     /// Each affected key, with the row that it had on this node.
     rows: Vec<(Key, Option<Values>)>,
+    /// Those of them that the peer has not changed. They come back on the loser too, unless their unique key is taken by then.
+    #[serde(default)]
+    bystanders: BTreeSet<Key>,
+}
+
+impl Journal {
+    fn has(&self, key: &Key) -> bool {
+        self.rows.iter().any(|(known, _)| known == key)
+    }
 }
 
 fn journal_path(instance: &str) -> PathBuf {
@@ -128,9 +140,10 @@ impl Repair<'_> {
             Ok(peer) if first.receives() => peer.binlog_position,
             _ => first.gtids.pending(),
         };
-        let mut stuck_at = None;
+        let (mut tries, mut caller) = (BTreeMap::new(), Heartbeat::new());
         loop {
             let server = Deadline::after(CATCH_UP).poll("the applier", STEP, || {
+                caller.check()?;
                 let server = database.observe()?;
                 let is_stopped = server.link.as_ref().is_none_or(|link| link.applier == Thread::Stopped);
                 let is_drained = !server.receives() && server.gtids.pending().is_empty();
@@ -143,10 +156,12 @@ impl Repair<'_> {
             if server.conflict().is_some() || error.may_pass() {
                 conflicts = self.session.conflicts(self.config, &server, ASK)?;
             }
-            // Applications may have changed a row just now, so the applier gets one more try.
-            if conflicts.is_empty() && stuck_at.replace(error.clone()).as_ref() == Some(error) {
+            let keys: Vec<Key> = conflicts.iter().flat_map(|it| it.keys.clone()).collect();
+            let count = tries.entry((error.text.clone(), keys)).or_insert(0);
+            *count += 1;
+            if *count > TRIES {
                 return Err(Error::NeedsRebuild(format!(
-                    "cannot identify conflicting rows for error {}: {}",
+                    "cannot resolve error {} by replacing rows: {}",
                     error.code, error.text
                 )));
             }
@@ -172,13 +187,23 @@ impl Repair<'_> {
                 )));
             }
             let duplicates = conflict.duplicates.iter().map(|row| rows.key(row));
-            for key in conflict.keys.iter().cloned().chain(duplicates) {
-                if !settled.contains(&key) && !self.journal.rows.iter().any(|(known, _)| *known == key) {
+            for key in BTreeSet::from_iter(conflict.keys.iter().cloned().chain(duplicates)) {
+                // The peer has changed a row that is only missing because it was in the way.
+                if self.journal.bystanders.remove(&key) && conflict.duplicates.is_empty() {
+                    self.journal.rows.retain(|(known, _)| *known != key);
+                } else if !settled.contains(&key) && !self.journal.has(&key) {
                     let row = rows.find(connection, &key)?;
                     self.journal.rows.push((key, row));
                 }
             }
-            for row in &conflict.duplicates {
+            for row in &conflict.bystanders {
+                let key = rows.key(row);
+                if !settled.contains(&key) && !self.journal.has(&key) {
+                    self.journal.bystanders.insert(key.clone());
+                    self.journal.rows.push((key, Some(row.clone())));
+                }
+            }
+            for row in conflict.duplicates.iter().chain(&conflict.bystanders) {
                 displaced.push(rows.insert(row));
                 statements.push(rows.delete(&rows.key(row)));
             }
@@ -201,6 +226,7 @@ impl Repair<'_> {
         if self.journal.rows.is_empty() {
             return Ok(BTreeSet::new());
         }
+        let mut written = BTreeSet::from_iter(self.journal.rows.iter().map(|(key, _)| key.clone()));
         let mut writer = connect::local_connection(self.config, ASK)?;
         // On a connection of its own, because super_read_only cannot change inside a transaction.
         as_administrator(&mut writer, |_| {
@@ -209,15 +235,25 @@ impl Repair<'_> {
             for (key, original) in &self.journal.rows {
                 let (rows, connection) = self.session.table(&key.schema, &key.table)?;
                 let current = rows.lock(connection, key)?;
-                let last = match version {
-                    Version::BeforeRepair => original,
-                    Version::Current => &current,
+                let bystander = original.as_ref().filter(|_| self.journal.bystanders.contains(key));
+                let last = match (version, bystander) {
+                    (Version::BeforeRepair, _) => original,
+                    (Version::Current, Some(row)) if rows.colliding(connection, row)?.is_empty() => original,
+                    (Version::Current, _) => &current,
                 };
                 if current.is_none() && last.is_none() {
                     // The peer may have this row, and a delete is logged only for one that exists.
                     deletes.extend(original.iter().map(|row| rows.insert_ignore(row)));
                 }
                 deletes.push(rows.delete(key));
+                // The peer's rows have met no conflict while this one was away.
+                let rivals = last.as_ref().map(|row| rows.colliding(connection, row)).transpose()?;
+                for rival in rivals.unwrap_or_default() {
+                    if written.insert(rows.key(&rival)) {
+                        deletes.push(rows.delete(&rows.key(&rival)));
+                        displaced.push(rows.insert(&rival));
+                    }
+                }
                 inserts.extend(last.iter().map(|row| (rows.key(row), rows.insert(row))));
                 displaced.extend(current.iter().filter(|_| *last != current).map(|row| rows.insert(row)));
             }
@@ -227,7 +263,7 @@ impl Repair<'_> {
                 deletes.into_iter().chain(inserts.into_values()).collect(),
             )
         })?;
-        Ok(self.journal.rows.iter().map(|(key, _)| key.clone()).collect())
+        Ok(written)
     }
 
     fn save_journal(&self) -> Result<()> {

@@ -84,6 +84,34 @@ pub(super) fn resolve_in_favour_of_n2(nodes: &Nodes) {
         .expect(0);
 }
 
+/// n1 deletes a row, and inserts another one with the same unique name. n2 deletes that row too, and may insert its own.
+pub(super) fn resolve_reused_unique_key(nodes: &Nodes) {
+    let delete = "DELETE FROM app.options WHERE id = 1";
+    let replace = |id: u32| format!("{delete}; INSERT INTO app.options VALUES ({id}, 'x')");
+    nodes.sql(
+        "n1",
+        "CREATE TABLE app.options (id INT PRIMARY KEY, name VARCHAR(9) UNIQUE)",
+    );
+    for (on_n2, winner, kept) in [
+        (delete, "n1", "3"),
+        (delete, "n2", "3"),
+        (&replace(4), "n1", "3"),
+        (&replace(4), "n2", "4"),
+    ] {
+        nodes.sql("n1", "DELETE FROM app.options; INSERT INTO app.options VALUES (1, 'x')");
+        await_equal(nodes, "options");
+        write_concurrently(nodes, [&replace(3), on_n2]);
+        nodes.run_on_n1(&format!("baton repair --keep {winner} --yes"));
+        nodes.until("n1", "baton status");
+        await_equal(nodes, "options");
+        assert_eq!(
+            nodes.sql("n2", "SELECT id FROM app.options").trim(),
+            kept,
+            "{on_n2}; {winner}"
+        );
+    }
+}
+
 /// Replacing a row would fire the trigger.
 pub(super) fn rebuild_where_repair_is_impossible(nodes: &Nodes) {
     nodes.sql(
