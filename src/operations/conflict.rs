@@ -50,7 +50,8 @@ pub(crate) fn run(context: &ClusterContext, winner: Option<&str>, yes: bool) -> 
     );
     output::say_wrapped("", &text);
     let nodes = connect(context, winner)?;
-    if !output::confirm("Continue?", yes)? {
+    let roles = context.roles()?;
+    if !output::confirm("Continue?", yes)? || !yes && !context.still_has(&roles)? {
         return Ok(Health::Degraded);
     }
     resolve_all(context, &nodes, winner)

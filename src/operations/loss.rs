@@ -12,14 +12,12 @@ use crate::mysql::dual_primary::record;
 use crate::output::{self, ask, confirm};
 use crate::remote;
 use crate::sys::clock;
-use crate::sys::deadline::Deadline;
 
 /// How long Pacemaker may take to promote a node after that.
 const PROMOTION: Duration = Duration::from_secs(200);
 const QUORUM: Duration = Duration::from_secs(10);
 /// How long it may take to switch a node off, where that works.
 const FENCING: Duration = Duration::from_secs(60);
-const STEP: Duration = Duration::from_millis(200);
 
 /// `lost`: the node that is lost for good, for scripts; else it is asked for.
 pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result<Health> {
@@ -96,13 +94,16 @@ fn accept_for_pair(context: &mut ClusterContext, given: Option<&str>) -> Result<
          down, and the last commits before an outage of both. If {lost} comes back, these are applied late and may conflict."
     );
     output::say_wrapped("", &text);
-    if !names_lost_node(given, lost)? {
+    let roles = context.roles()?;
+    if !names_lost_node(given, lost)? || !context.still_has(&roles)? {
         return Ok(Health::Degraded);
     }
     record::accept_loss(&context.resource, node)?;
-    Deadline::after(PROMOTION).poll(&format!("{node} to become writable (see baton status)"), STEP, || {
-        Ok((context.refresh().is_ok() && context.is_primary(node)).then_some(()))
-    })?;
+    context.wait_until(
+        &format!("{node} to become writable (see baton status)"),
+        PROMOTION,
+        |context| Ok(context.is_primary(node).then_some(())),
+    )?;
     output::say(&format!("{node} accepts writes."));
     Ok(Health::Fine)
 }
@@ -114,8 +115,7 @@ fn await_fencing(context: &mut ClusterContext) -> Result<bool> {
         "",
         &format!("No node can be promoted until {node} is fenced. Waiting for that..."),
     );
-    let fenced = Deadline::after(FENCING).poll("fencing", STEP, || {
-        context.refresh()?;
+    let fenced = context.wait_until("fencing", FENCING, |context| {
         Ok(unclean(context)?.is_none().then_some(()))
     });
     if fenced.is_err() {
@@ -144,11 +144,8 @@ fn allow_promotion(context: &mut ClusterContext, number: u64, former: &str) -> R
     let (option, number) = (accept_loss_option(context), number.to_string());
     let set = ["--type", "crm_config", "--set-name", "baton", "--name", &option];
     context.change("crm_attribute", &[&set[..], &["--update", &number]].concat())?;
-    let promoted = Deadline::after(PROMOTION).poll("a promotion", STEP, || {
-        // Pacemaker may be busy for a moment.
-        let Ok(overview) = context.refresh().and_then(|()| context.overview()) else {
-            return Ok(None);
-        };
+    let promoted = context.wait_until("a promotion", PROMOTION, |context| {
+        let overview = context.overview()?;
         Ok(context
             .primary()
             .filter(|primary| overview.member(primary).is_some_and(|member| member.is_writable())))
@@ -223,10 +220,7 @@ pub(crate) fn confirm_off(context: &mut ClusterContext, node: &str, yes: bool) -
     if wait == Wait::ForBoth {
         // After a boot, each of two nodes waits until it has seen the other one.
         context.change("corosync-cmapctl", &["-s", "quorum.cancel_wait_for_all", "u8", "1"])?;
-        Deadline::after(QUORUM).poll("quorum", STEP, || {
-            context.refresh()?;
-            Ok(context.cluster.as_ref().is_ok_and(|status| status.quorum).then_some(()))
-        })?;
+        context.wait_until("quorum", QUORUM, |context| Ok(context.status()?.quorum.then_some(())))?;
     }
     context.change("stonith_admin", &["--confirm", node])?;
     output::say(&format!("{node} is marked as fenced: the cluster can now recover."));

@@ -4,6 +4,7 @@ pub(crate) mod conflict;
 pub(crate) mod fence_test;
 pub(crate) mod loss;
 pub(crate) mod rebuild;
+mod recheck;
 pub(crate) mod repair;
 mod repair_state;
 pub(crate) mod standby;

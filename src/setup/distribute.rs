@@ -64,7 +64,14 @@ pub(crate) fn apply_config(context: &mut ClusterContext, paths: &[PathBuf], yes:
     let notes = [format!(
         "If a server rejects the configuration, the other nodes get their files back. The files on {local} stay as you edited them."
     )];
-    confirm_and_run(&session, steps, &notes, yes, "The configuration is on all nodes.")
+    confirm_and_run(
+        context,
+        &session,
+        steps,
+        &notes,
+        yes,
+        "The configuration is on all nodes.",
+    )
 }
 
 pub(crate) fn renew_certificates(context: &mut ClusterContext, yes: bool) -> Result<Health> {
@@ -90,5 +97,5 @@ pub(crate) fn renew_certificates(context: &mut ClusterContext, yes: bool) -> Res
     let title = "Issue each server a new certificate, valid for five years, and load it";
     let steps = Vec::from_iter(Step::on_each(title, Phase::Completion, changes));
     let notes = ["No server is restarted, and no connection is closed.".to_owned()];
-    confirm_and_run(&session, steps, &notes, yes, "The certificates were renewed.")
+    confirm_and_run(context, &session, steps, &notes, yes, "The certificates were renewed.")
 }

@@ -122,6 +122,7 @@ pub(crate) fn set_alerts(context: &mut ClusterContext, config: &AlertConfig, yes
         notes.push(format!("The {receiver} no longer gets alerts."));
     }
     confirm_and_run(
+        context,
         &session,
         steps,
         &notes,
@@ -141,7 +142,7 @@ pub(crate) fn remove_alerts(context: &mut ClusterContext, yes: bool) -> Result<H
     let changes = nodes.into_iter().map(|node| (node, changes.clone()));
     let steps = Vec::from_iter(Step::on_each("Turn off alerts", Phase::Completion, changes));
     let notes = ["Alerts that have not been delivered yet are discarded.".to_owned()];
-    confirm_and_run(&session, steps, &notes, yes, "Alerts are off.")
+    confirm_and_run(context, &session, steps, &notes, yes, "Alerts are off.")
 }
 
 #[cfg(test)]

@@ -52,7 +52,14 @@ pub(crate) fn change_timing(context: &mut ClusterContext, timing: Timing, yes: b
         }
     }
     steps.extend(Step::on_each(title, Phase::Completion, [(local, changes)]));
-    confirm_and_run(&session, steps, &notes, yes, "The timing profile is in effect.")
+    confirm_and_run(
+        context,
+        &session,
+        steps,
+        &notes,
+        yes,
+        "The timing profile is in effect.",
+    )
 }
 
 /// A reload on one node reloads all, so each gets the file first.

@@ -61,6 +61,7 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
     }
     let done = format!("{node} was removed. Remaining nodes: {}.", remaining.join(", "));
     confirm_and_run(
+        context,
         &session,
         removal.one_node(node, is_online, &firewalls),
         &notes,
@@ -145,6 +146,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
     let facts = session.facts(&Query::new(&members, Vec::new()))?;
     let steps = removal(context, &facts)?.whole_cluster(&vips, context.has_watchdogs());
     confirm_and_run(
+        context,
         &session,
         steps,
         &notes,

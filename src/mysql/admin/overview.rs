@@ -266,6 +266,10 @@ impl Member {
             .is_some_and(|link| link.receiver == Thread::Running && link.applier == Thread::Running)
     }
 
+    pub(crate) fn has_stopped_applier(&self) -> bool {
+        self.link().is_some_and(|link| link.applier == Thread::Stopped)
+    }
+
     /// Whether its applier is working on a backlog.
     pub(crate) fn is_applying(&self) -> bool {
         let has_backlog = self

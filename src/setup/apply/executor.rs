@@ -177,6 +177,7 @@ impl Executor<'_> {
 
 /// Shows the steps for a running cluster, asks, runs them, and ends with `done`.
 pub(crate) fn confirm_and_run(
+    context: &ClusterContext,
     session: &Session,
     steps: Vec<Step>,
     notes: &[String],
@@ -194,8 +195,11 @@ pub(crate) fn confirm_and_run(
         assume_yes: yes,
     };
     executor.print_plan(notes);
-    if !output::confirm("Continue?", yes)? {
-        return Ok(Health::Degraded);
+    if !yes {
+        let roles = context.roles()?;
+        if !output::confirm("Continue?", yes)? || !context.still_has(&roles)? {
+            return Ok(Health::Degraded);
+        }
     }
     // A rollback must not reach back into an interrupted setup.
     executor.commit()?;

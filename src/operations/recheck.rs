@@ -1,0 +1,68 @@
+//! Looks at the cluster again: after a question, and while a command waits.
+
+use std::time::{Duration, Instant};
+
+use crate::context::ClusterContext;
+use crate::error::Result;
+use crate::mysql::admin::overview::Member;
+use crate::output;
+use crate::sys::deadline::Deadline;
+
+const STEP: Duration = Duration::from_millis(200);
+/// Pacemaker does not respond while the nodes agree on a new membership, or while the machine is overloaded.
+const UNRESPONSIVE: Duration = Duration::from_secs(60);
+
+/// What a plan may rely on, for each node.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Roles(Vec<NodeRole>);
+
+#[derive(Debug, PartialEq, Eq)]
+struct NodeRole {
+    name: String,
+    is_ready: bool,
+    is_primary: bool,
+    has_stopped_applier: bool,
+}
+
+impl ClusterContext {
+    /// Call this before a question, and [`ClusterContext::still_has`] after the answer.
+    pub(crate) fn roles(&self) -> Result<Roles> {
+        let overview = self.overview()?;
+        let role = |name: String| NodeRole {
+            is_ready: self.is_ready(&name),
+            is_primary: self.is_primary(&name),
+            has_stopped_applier: overview.member(&name).is_some_and(Member::has_stopped_applier),
+            name,
+        };
+        Ok(Roles(self.configuration.nodes().into_iter().map(role).collect()))
+    }
+
+    /// Tells the user if the cluster has changed.
+    pub(crate) fn still_has(&self, roles: &Roles) -> Result<bool> {
+        let mut now = ClusterContext::find(Some(&self.resource.id), self.patience)?;
+        now.settle()?;
+        let is_unchanged = now.roles()? == *roles;
+        if !is_unchanged {
+            output::say("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
+        }
+        Ok(is_unchanged)
+    }
+
+    /// Reads the cluster's state until `look` finds something. A slow or missing reply of Pacemaker does not end the wait.
+    pub(crate) fn wait_until<T>(
+        &mut self,
+        waiting_for: &str,
+        limit: Duration,
+        mut look: impl FnMut(&ClusterContext) -> Result<Option<T>>,
+    ) -> Result<T> {
+        let mut responded = Instant::now();
+        Deadline::after(limit).poll(waiting_for, STEP, || {
+            match self.refresh().and_then(|()| self.status().map(drop)) {
+                Ok(()) => responded = Instant::now(),
+                Err(_) if responded.elapsed() < UNRESPONSIVE => return Ok(None),
+                Err(error) => return Err(error),
+            }
+            look(self)
+        })
+    }
+}
