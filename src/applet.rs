@@ -3,6 +3,9 @@
 use std::path::Path;
 use std::process::ExitCode;
 
+use crate::error::Result;
+use crate::ocf::env::Context;
+use crate::ocf::{Action, Agent, Outcome};
 use crate::{cli, fence, floating_ip, mysql};
 
 struct Applet {
@@ -21,7 +24,7 @@ const APPLETS: [Applet; 5] = [
     },
     Applet {
         name: "floating-ip",
-        run: floating_ip::main,
+        run: |arguments| floating_ip::main(&FLOATING_IP, arguments),
     },
     Applet {
         name: "fence_baton",
@@ -33,6 +36,19 @@ const APPLETS: [Applet; 5] = [
         run: cli::generate,
     },
 ];
+
+/// The agents do not know each other, so this is where a virtual IP is made to wait for a dual-primary server.
+const FLOATING_IP: Agent = Agent {
+    run: run_floating_ip,
+    ..floating_ip::AGENT
+};
+
+fn run_floating_ip(action: Action, context: &Context) -> Result<Outcome> {
+    if action == Action::Start {
+        mysql::dual_primary::address::before_start(context)?;
+    }
+    (floating_ip::AGENT.run)(action, context)
+}
 
 /// Runs the applet that `arguments` (argv, program name first) ask for.
 pub(crate) fn run(arguments: Vec<String>) -> ExitCode {

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+pub(crate) use crate::cluster::addresses::is_address;
 pub(crate) use crate::cluster::configuration::PROMOTED;
 use crate::cluster::configuration::{Configuration, Resource, writable_attribute};
 use crate::cluster::status::{Failure, Instance, Node, Status};
@@ -26,8 +27,6 @@ const CALL: Duration = Duration::from_secs(10);
 const LONGEST: Duration = Duration::from_secs(5);
 /// What Pacemaker writes in words.
 const INFINITY: i64 = 1_000_000;
-/// Addresses that clients may use, as resources.
-const ADDRESSES: [&str; 3] = ["ocf:baton:floating-ip", "ocf:heartbeat:IPaddr2", "ocf:heartbeat:IPaddr"];
 
 /// Whether this program has changed the cluster.
 static CHANGED: AtomicBool = AtomicBool::new(false);
@@ -40,6 +39,23 @@ pub(crate) fn has_changed() -> bool {
 /// Before a change that [`ClusterContext::change`] does not make, such as one on another node.
 pub(crate) fn note_change() {
     CHANGED.store(true, Ordering::Relaxed);
+}
+
+/// How long Pacemaker runs nothing on a node.
+#[derive(Clone, Copy)]
+pub(crate) enum Standby {
+    UntilEnded,
+    /// Until Pacemaker has stopped there.
+    UntilShutdown,
+}
+
+impl Standby {
+    fn lifetime(self) -> &'static str {
+        match self {
+            Standby::UntilEnded => "forever",
+            Standby::UntilShutdown => "reboot",
+        }
+    }
 }
 
 pub(crate) struct ClusterContext {
@@ -193,23 +209,17 @@ impl ClusterContext {
         failures.iter().find(is_it).map(|failure| failure.reason.as_str())
     }
 
-    /// Pacemaker starts nothing on a paused node, also after a reboot.
-    ///
-    /// # Errors
-    /// When the cluster does not take the change.
-    pub(crate) fn set_paused(&self, node: &str, paused: bool) -> Result<()> {
-        let standby = ["--node", node, "--name", "standby"];
-        if paused {
-            return self.change("crm_attribute", &[&standby[..], &["--update", "on"]].concat());
+    pub(crate) fn put_in_standby(&self, node: &str, standby: Standby) -> Result<()> {
+        let attribute = ["--node", node, "--name", "standby", "--lifetime", standby.lifetime()];
+        self.change("crm_attribute", &[&attribute[..], &["--update", "on"]].concat())
+    }
+
+    pub(crate) fn end_standby(&self, node: &str) -> Result<()> {
+        for standby in [Standby::UntilEnded, Standby::UntilShutdown] {
+            let attribute = ["--node", node, "--name", "standby", "--lifetime", standby.lifetime()];
+            self.change("crm_attribute", &[&attribute[..], &["--delete"]].concat())?;
         }
-        // The second one somebody has set until the next reboot.
-        let delete = |lifetime| {
-            self.change(
-                "crm_attribute",
-                &[&standby[..], &["--lifetime", lifetime, "--delete"]].concat(),
-            )
-        };
-        delete("forever").and_then(|()| delete("reboot"))
+        Ok(())
     }
 
     /// Sets a promotion score, until the node's agent sets its own again.
@@ -310,28 +320,8 @@ impl ClusterContext {
 
     /// The resources of the addresses that go where the primary is.
     pub(crate) fn addresses(&self) -> Vec<Resource> {
-        let constraints = self.configuration.constraints().iter();
-        let attribute = writable_attribute(&self.resource.id);
-        let follow = constraints.filter(|constraint| {
-            let (role, rules) = (constraint.text("with-rsc-role"), constraint.all("expression"));
-            rules.iter().any(|rule| rule.text("attribute") == attribute)
-                || constraint.name == "rsc_colocation"
-                    && constraint.text("with-rsc") == self.resource.top
-                    && PROMOTED.contains(&role)
-                    && !constraint.text("score").starts_with('-')
-        });
-        let following: Vec<&str> = follow.map(|constraint| constraint.text("rsc")).collect();
-        let mut resources = self.configuration.resources();
-        resources.retain(|resource| {
-            let follows = following.contains(&resource.id.as_str()) || following.contains(&resource.top.as_str());
-            follows && is_address(resource)
-        });
-        resources
+        self.configuration.addresses_of(&self.resource)
     }
-}
-
-pub(crate) fn is_address(resource: &Resource) -> bool {
-    ADDRESSES.contains(&resource.agent.as_str())
 }
 
 /// The configuration of the cluster that looks after a database on this node, or several; none: there is no such cluster.

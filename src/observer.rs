@@ -92,6 +92,8 @@ struct Observer {
     server_responded: bool,
     /// Until then the last snapshot is better than one from an election.
     outlasts_election: Deadline,
+    /// Of two primaries, only this one has passed the health check since both were last writable.
+    has_all_clients: bool,
     last_error: Option<String>,
 }
 
@@ -104,6 +106,7 @@ impl Observer {
             alerts,
             server_responded: false,
             outlasts_election: Deadline::after(Duration::ZERO),
+            has_all_clients: false,
             last_error: None,
         }
     }

@@ -43,6 +43,11 @@ impl Cluster {
         self.publish(name, Some(value), &[]).map(drop)
     }
 
+    /// Deletes an attribute of this node that a command has set.
+    pub(crate) fn delete_attribute(&self, name: &str) -> Result<()> {
+        self.write(name, None, &[])
+    }
+
     /// Has `crm_mon` show this node's health as yellow, or no longer. The value is a number that is less than green in the examples,
     /// and changes no score: for the word "yellow", some of Pacemaker's strategies would stop everything here.
     pub(crate) fn set_unwell(&self, unwell: bool) -> Result<()> {

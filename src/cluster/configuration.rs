@@ -22,7 +22,19 @@ pub(crate) fn writable_attribute(resource: &str) -> String {
     format!("{resource}-writable")
 }
 
+/// The node attribute that `baton rebuild` sets in a dual-primary pair: no client waits for this node's unapplied writes.
+pub(crate) fn discarded_attribute(resource: &str) -> String {
+    format!("baton-{resource}-discarded")
+}
+
 impl Cluster {
+    /// Makes this node's CIB prevail over that of a node that is down.
+    pub(crate) fn raise_admin_epoch(&self) -> Result<()> {
+        let xml = format!("<cib admin_epoch=\"{}\"/>", self.configuration()?.admin_epoch() + 1);
+        let tool = self.tool("cibadmin", &["--modify", "--xml-text", &xml]);
+        tool.output(self.limit()).map(drop)
+    }
+
     pub(crate) fn configuration(&self) -> Result<Configuration> {
         Configuration::ask(&self.tools)
     }
@@ -199,6 +211,11 @@ impl Configuration {
             _ => false,
         };
         !scopes.iter().flat_map(|scope| scope.all("nvpair")).any(suspends)
+    }
+
+    /// Of two copies of the CIB, the one with the higher number wins, however often the other one was changed.
+    pub(super) fn admin_epoch(&self) -> u64 {
+        self.0.text("admin_epoch").parse().unwrap_or_default()
     }
 
     pub(crate) fn constraints(&self) -> &[Constraint] {

@@ -2,6 +2,7 @@
 //!
 //! Never moves a resource and never asks who should be promoted: that is Pacemaker's business.
 
+pub(crate) mod addresses;
 mod attributes;
 pub(crate) mod configuration;
 pub(crate) mod corosync;
@@ -123,6 +124,19 @@ impl Cluster {
     pub(crate) fn set_property(&self, name: &str, value: &str) -> Result<()> {
         let arguments = ["-t", "crm_config", "-s", PROPERTY_SET, "-n", name, "-v", value];
         self.tool("crm_attribute", &arguments).output(self.limit()).map(drop)
+    }
+
+    /// Lets Pacemaker try again to start a resource on this node.
+    pub(crate) fn clear_failures(&self, resource: &str) -> Result<()> {
+        let tool = self.tool(
+            "crm_resource",
+            &["--cleanup", "--resource", resource, "--node", &self.node],
+        );
+        let output = tool.run(self.limit())?;
+        match output.status.code() {
+            Some(0 | NO_SUCH) => Ok(()),
+            _ => Err(failed(&tool, &output)),
+        }
     }
 
     /// A cluster option as another node has it.

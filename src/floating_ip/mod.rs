@@ -90,7 +90,7 @@ pub(crate) const AGENT: Agent = Agent {
 };
 
 /// Runs an action of the agent, or the announcer that start leaves in the background.
-pub(crate) fn main(arguments: &[String]) -> ExitCode {
+pub(crate) fn main(agent: &Agent, arguments: &[String]) -> ExitCode {
     match arguments.split_first() {
         Some((word, rest)) if word == repeat::ACTION => {
             log::open(&Env::from_process(), AGENT.name);
@@ -102,7 +102,7 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
                 }
             }
         }
-        Some(_) | None => ocf::serve(&AGENT, arguments),
+        Some(_) | None => ocf::serve(agent, arguments),
     }
 }
 

@@ -4,7 +4,8 @@ use super::failover::{self, Outcome, Prediction};
 use super::problems::{Problem, ProblemKind, cure_command};
 use super::server_problems::{inaccessible, not_managed};
 use super::service::{self, Service, is_up};
-use super::summary::{self, Assessment, Role, Row};
+use super::summary::{self, Assessment, Role, Row, Summary};
+use crate::cluster::configuration::discarded_attribute;
 use crate::cluster::status::Status;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Condition, ConditionKind, Member, Overview};
@@ -69,6 +70,10 @@ fn predict(context: &ClusterContext, overview: &Overview, service: Service, writ
         (Some(obstacle), ..) => obstacle,
         (None, [], _) => (Outcome::Impossible, "no node is writable".to_owned()),
         (None, [only], _) => (Outcome::Impossible, format!("{} is the only writable node", only.node)),
+        (None, [_, other], _) if other.has_stopped_applier() && !context.addresses().is_empty() => (
+            Outcome::Impossible,
+            format!("the virtual IP cannot move to {}, whose applier is stopped", other.node),
+        ),
         (None, _, Some(member)) => (
             Outcome::MayLose,
             format!("{} does not replicate everything from its peer", member.node),
@@ -111,11 +116,26 @@ fn describe(context: &ClusterContext, service: Service, prediction: &Prediction)
     let reason = prediction.reason.as_deref().unwrap_or_default();
     match prediction.outcome {
         _ if service == Service::NoQuorum => failover::restore_quorum(context),
-        Outcome::Lossless => "A failover now loses nothing: either node can continue alone.".to_owned(),
+        Outcome::Lossless => "A failover now loses no commit. Whether the rows are equal is not checked.".to_owned(),
         Outcome::MayLose => format!("A failover now may lose transactions: {reason}."),
         Outcome::Impossible => format!("A failover now is impossible: {reason}."),
         Outcome::Unknown => format!("The outcome of a failover is unknown: {reason}."),
     }
+}
+
+/// Whether load balancers must not move clients to this node, because its peer's unapplied writes would overwrite theirs.
+pub(super) fn is_behind_peer(context: &ClusterContext, summary: &Summary) -> bool {
+    let node = &context.own_name;
+    let peer = summary.nodes.iter().find(|row| row.node != *node);
+    let Some((own, peer)) = summary.row(node).zip(peer).filter(|_| summary.dual_primary) else {
+        return false;
+    };
+    let has_virtual_ip = !service::virtual_ips(context, node).is_empty();
+    // A conflict usually stops both appliers, and then neither node is the better one.
+    let is_mutual = peer.role == Role::Primary && peer.backlog.is_some();
+    let attribute = discarded_attribute(&context.resource.id);
+    let is_discarded = context.configuration.transient(&peer.node, &attribute).is_some() && !own.replicating;
+    own.backlog.is_some() && !has_virtual_ip && !is_mutual && !is_discarded
 }
 
 /// Each node is a replica of the other one, whether or not it is writable.

@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::promotions;
 use super::service::Service;
 use super::summary::{Role, Summary, summarize};
+use super::{dual_primary, promotions};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::Overview;
 use crate::mysql::history::Promotion;
 use crate::mysql::stored;
-use crate::redact::redact_row_data;
 use crate::redact::scrub::Scrubber;
 use crate::redact::{redact_hook_output, redact_row_data};
 
@@ -42,6 +41,9 @@ pub(crate) struct Snapshot {
     pub(crate) history: Vec<Promotion>,
     /// The last epoch whose entry in the history is final.
     pub(crate) recorded_epoch: u64,
+    /// See [`dual_primary::is_behind_peer`].
+    #[serde(default)]
+    pub(crate) is_behind_peer: bool,
     /// See [`drain_file`].
     #[serde(skip)]
     pub(crate) is_draining: bool,
@@ -52,13 +54,15 @@ impl Snapshot {
     pub(crate) fn new(context: &ClusterContext, overview: &Overview, uptime: Duration, unix_seconds: i64) -> Snapshot {
         let recorded = stored::history(&context.configuration, &context.resource.id).unwrap_or_default();
         let has_quorum = context.cluster.as_ref().is_ok_and(|status| status.quorum);
+        let summary = summarize(context, overview);
         Snapshot {
             node: context.own_name.clone(),
             uptime_millis: u64::try_from(uptime.as_millis()).unwrap_or_default(),
             unix_seconds,
             has_pacemaker: context.cluster.is_ok(),
             is_complete: has_quorum && overview.unheard.is_none(),
-            status: redacted(summarize(context, overview), context),
+            is_behind_peer: dual_primary::is_behind_peer(context, &summary),
+            status: redacted(summary, context),
             history: promotions::recent(context),
             recorded_epoch: recorded.last().map_or(0, |promotion| promotion.epoch),
             is_draining: false,

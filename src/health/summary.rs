@@ -29,7 +29,7 @@ pub(crate) struct Summary {
     pub(crate) failover: Prediction,
     /// Whether the primary could fail now without losing a committed transaction.
     pub(crate) failover_safe: bool,
-    /// Estimated seconds without writes if the primary's server crashed now; null if unknown, without a successor, or with two primaries.
+    /// Estimated seconds without writes if the primary's server crashed now; null if unknown, or without a successor.
     pub(crate) failover_seconds: Option<u64>,
     /// The first two lines of the text output.
     pub(crate) summary: [String; 2],
@@ -144,7 +144,6 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
     };
     let mut failover_seconds = None;
     if service.is_writable()
-        && !context.resource.is_dual_primary()
         && let Some(successor) = failover.successors.first().and_then(|node| overview.member(node))
     {
         failover_seconds = backlog::failover_seconds(successor.backlog.as_ref());

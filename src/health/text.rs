@@ -14,7 +14,7 @@ pub(crate) fn print(summary: &Summary) {
     for line in &summary.summary {
         output::say_painted(colour, line);
     }
-    if summary.service.is_writable() && !summary.dual_primary && !summary.failover.successors.is_empty() {
+    if summary.service.is_writable() && !summary.failover.successors.is_empty() {
         output::say_wrapped("", &backlog::estimate(summary.failover_seconds));
     }
     output::say("");

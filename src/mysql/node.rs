@@ -121,6 +121,56 @@ pub(crate) trait Store {
     fn pause(&self, duration: Duration) -> Result<()>;
 }
 
+/// What only a node of a dual-primary pair needs.
+pub(crate) trait Pair {
+    /// The other node, according to this node's copy of the CIB.
+    fn peer(&self) -> Result<PeerNode>;
+    /// Whether this node's server is read-only and shutting down.
+    fn is_stopping(&self, node: &str) -> Result<bool>;
+    fn publish_stopping(&self) -> Result<()>;
+    fn withdraw_stopping(&self) -> Result<()>;
+    /// Tells location rules and commands whether clients can write here; without a server, they cannot.
+    fn publish_writable(&self, server: Option<&Server>) -> Result<()>;
+    /// Whether this node was the last one to start a virtual IP. That is forgotten when this node leaves the cluster.
+    fn is_last_holder(&self, address: &str) -> Result<bool>;
+    /// Tells all nodes that this one starts it now.
+    fn publish_holder(&self, address: &str) -> Result<()>;
+    /// Publishes the rows at which the applier has stopped, if it has.
+    fn publish_conflict(&self, server: &Server) -> Result<()>;
+    /// The winner of a `baton repair --keep` that has not finished on this node.
+    fn unfinished_repair(&self) -> Option<String>;
+
+    /// The record that this node has every commit, as the number of losses that had been accepted when it was written.
+    fn all_commits(&self) -> Result<Option<u64>>;
+    /// Writes or removes that record. The change is on disk when this returns.
+    fn store_all_commits(&self, accepted_losses: Option<u64>) -> Result<()>;
+
+    fn own_settings(&self) -> Result<Settings>;
+    fn settings_of(&self, node: &str, limit: Duration) -> Result<Settings>;
+    /// Like [`Database::enable_semi_sync`], but this server keeps acknowledging what it receives.
+    fn require_acknowledgement(&self) -> Result<()>;
+    /// Like [`LocalServer::follow`], but this server's commits keep waiting for acknowledgements.
+    fn follow_peer(&self, node: &str, resume: &Position) -> Result<()>;
+    /// Copies the relay log; returns where to.
+    fn keep_relay_log(&self) -> Result<String>;
+    /// Like [`LocalServer::make_read_only`], also while the applier's commits wait for an unreachable peer.
+    fn make_read_only(&self) -> Result<()>;
+}
+
+/// Server variables by name.
+pub(crate) type Settings = BTreeMap<String, String>;
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct PeerNode {
+    pub(crate) name: String,
+    /// As its agent published it.
+    pub(crate) is_writable: bool,
+    /// `baton rebuild` is replacing its data.
+    pub(crate) is_discarded: bool,
+    /// How often `baton accept-loss` has been run in this cluster.
+    pub(crate) accepted_losses: u64,
+}
+
 /// A connected server, in terms that every server family has. `dialect/` implements it for each family.
 pub(crate) trait Database {
     /// Everything that decisions need.

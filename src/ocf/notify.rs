@@ -102,6 +102,10 @@ impl Notify {
         &self.stop
     }
 
+    pub(crate) fn starts(&self) -> &[String] {
+        &self.start
+    }
+
     /// The nodes that this transition demotes.
     pub(crate) fn demoted(&self) -> &[String] {
         &self.demote

@@ -3,6 +3,7 @@
 pub(crate) mod conflict;
 pub(crate) mod fence_test;
 pub(crate) mod loss;
+pub(crate) mod peer;
 pub(crate) mod rebuild;
 mod recheck;
 pub(crate) mod repair;

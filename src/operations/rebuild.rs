@@ -1,9 +1,10 @@
 //! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use super::Answer;
 use super::standby::{pause_now, resume};
+use super::{Answer, peer};
+use crate::cluster::configuration::discarded_attribute;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
@@ -12,7 +13,6 @@ use crate::mysql::dual_primary::resolve;
 use crate::mysql::reseed::{self, OldData};
 use crate::output::{self, Bar, confirm};
 use crate::remote;
-use crate::sys::deadline::Deadline;
 
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Options {
@@ -113,10 +113,19 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         }
         Answer::No(reason) => return refuse(&format!("The cluster state has changed in the meantime: {reason}")),
     };
-    pause_now(context, node)?;
     if context.resource.is_dual_primary() {
-        await_backlog(context, &plan.from)?;
+        let attribute = discarded_attribute(&context.resource.id);
+        context.change(
+            "attrd_updater",
+            &["--node", node, "--name", &attribute, "--update", "1"],
+        )?;
+        // The copy must contain all that the donor will ever apply from this node: a server skips transactions with its own
+        // `server_id`.
+        pause_now(context, node)?;
+        peer::await_applied(context, &plan.from)?;
         resolve::abandon(&context.resource.id)?;
+    } else {
+        pause_now(context, node)?;
     }
     if let Err(error) = fetch(context, node, &plan.from, options.old_data()) {
         let next = match reseed::is_whole(&context.resource, node) {
@@ -131,18 +140,6 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     let health = resume(context, node)?;
     list_kept(context, node)?;
     Ok(health)
-}
-
-/// The copy must contain all that the donor will ever apply from this node: a server skips transactions with its own `server_id`.
-fn await_backlog(context: &ClusterContext, donor: &str) -> Result<()> {
-    let waiting_for = format!("{donor} to apply its backlog");
-    Deadline::after(resolve::CATCH_UP).poll(&waiting_for, Duration::from_millis(500), || {
-        let overview = context.overview()?;
-        Ok(overview
-            .member(donor)
-            .is_none_or(|member| !member.is_applying())
-            .then_some(()))
-    })
 }
 
 fn list_kept(context: &ClusterContext, node: &str) -> Result<()> {

@@ -3,9 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::Answer;
 use super::switchover::{self, carry_out, drain, plan};
-use crate::context::{self, ClusterContext};
+use super::{Answer, peer};
+use crate::context::{self, ClusterContext, Standby};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::problems::Problem;
@@ -13,14 +13,16 @@ use crate::health::summary::summarize;
 use crate::mysql::admin::options;
 use crate::mysql::admin::overview::{Condition, ConditionKind};
 use crate::output::{self, confirm};
-use crate::sys::deadline::Deadline;
+use crate::platform::systemd;
 
 /// How long a server may take to stop, and to start and follow again: as in the examples.
 const STOP: Duration = Duration::from_secs(120);
 const START: Duration = Duration::from_secs(300);
+/// How long a peer may take to catch up. Before a shutdown, that must fit into the timeout of `baton-handover.service`.
+const CATCH_UP: Duration = Duration::from_secs(3600);
+const CATCH_UP_AT_SHUTDOWN: Duration = Duration::from_secs(40);
 /// Two monitors of a replica, and one of the primary after them.
 const SETTLE: Duration = Duration::from_secs(6);
-const STEP: Duration = Duration::from_millis(200);
 
 pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
     context.require(node)?;
@@ -61,12 +63,15 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
 pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
     // It may have taken somebody long to answer.
     context.settle()?;
-    let is_peer = |other: &String| other != node && context.is_primary(other);
-    if context.is_primary(node)
-        && let Some(peer) = context.nodes().into_iter().find(is_peer)
-    {
-        // Both nodes of a dual-primary pair are writable.
+    if let Some(peer) = context.writable_peer(node) {
         context.require_service(node)?;
+        if let Answer::No(reason) = peer::catch_up(context, node, &peer, CATCH_UP)? {
+            output::say_wrapped("", &format!("{reason}. Nothing was changed."));
+            return Ok(Health::Degraded);
+        }
+        output::say(&format!(
+            "Draining {node}. If you interrupt this, run: baton unstandby {node}"
+        ));
         drain::run(context, node, &peer);
         context.refresh()?;
     }
@@ -96,11 +101,9 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
 /// Pauses a node, and waits until its server has stopped.
 pub(crate) fn pause_now(context: &mut ClusterContext, node: &str) -> Result<()> {
     context.require_service(node)?;
-    context.set_paused(node, true)?;
-    Deadline::after(STOP).poll(&format!("shutdown of the server on {node}"), STEP, || {
-        context.refresh()?;
-        let runs = context.cluster.is_err() || context.runs_on(&context.resource.id, node);
-        Ok((!runs).then_some(()))
+    context.put_in_standby(node, Standby::UntilEnded)?;
+    context.wait_until(&format!("shutdown of the server on {node}"), STOP, |context| {
+        Ok((!context.runs_on(&context.resource.id, node)).then_some(()))
     })
 }
 
@@ -115,7 +118,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         context.change("crm_resource", &["--cleanup", "--resource", id, "--node", node])?;
     }
     let is_off = context.status()?.node(node).is_none_or(|node| !node.online);
-    context.set_paused(node, false)?;
+    context.end_standby(node)?;
     if is_off {
         output::say(&format!(
             "{node} is offline: its server will start when the node rejoins the cluster."
@@ -129,8 +132,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         "as a replica of the primary"
     };
     output::say(&format!("Starting the server on {node}, {how}."));
-    let failure = Deadline::after(START).poll(&format!("startup of the server on {node}"), STEP, || {
-        context.refresh()?;
+    let failure = context.wait_until(&format!("startup of the server on {node}"), START, |context| {
         let overview = context.overview()?;
         if context.start_failure(node).is_some() && !context.runs_on(&context.resource.id, node) {
             return Ok(Some(Some(summarize(context, &overview))));
@@ -143,8 +145,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         return Ok(Health::Critical);
     }
     let answered = Instant::now();
-    let works = Deadline::after(START).poll(&format!("semi-sync replication on {node}"), STEP, || {
-        context.refresh()?;
+    let works = context.wait_until(&format!("semi-sync replication on {node}"), START, |context| {
         let overview = context.overview()?;
         // What its first monitors find may pass.
         let condition = overview.member(node).and_then(|member| member.condition.clone());
@@ -200,7 +201,7 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
         return Ok(Health::Degraded);
     }
     for node in nodes {
-        context.refresh()?;
+        context.wait_until("Pacemaker", START, |_| Ok(Some(())))?;
         if context.is_paused(&node) {
             output::say(&format!(
                 "{node} was put in standby in the meantime and will stay there."
@@ -260,6 +261,9 @@ pub(crate) fn handover(limit: Duration) -> Result<Health> {
     for database in context::database_names(limit) {
         let mut context = ClusterContext::find(Some(&database), limit)?;
         if context.resource.is_dual_primary() {
+            if let Err(error) = drain_before_shutdown(&mut context) {
+                output::say(&format!("This node is not drained: {error}"));
+            }
             continue;
         }
         // A shutdown waits only if the roles are unclear.
@@ -278,6 +282,19 @@ pub(crate) fn handover(limit: Duration) -> Result<Health> {
     Ok(Health::Fine)
 }
 
+/// Moves the clients of a dual-primary node by a standby, which only the stop of Pacemaker ends.
+fn drain_before_shutdown(context: &mut ClusterContext) -> Result<()> {
+    let node = context.own_name.clone();
+    let Some(peer) = context.writable_peer(&node).filter(|_| systemd::has_job("pacemaker")) else {
+        return Ok(());
+    };
+    context.require_service(&node)?;
+    match peer::catch_up(context, &node, &peer, CATCH_UP_AT_SHUTDOWN)? {
+        Answer::Yes(()) => drain::here(context, &peer, Standby::UntilShutdown).map(drop),
+        Answer::No(reason) => Err(Error::State(reason)),
+    }
+}
+
 impl ClusterContext {
     /// Reads the status again once Pacemaker is idle. It records the reload after a parameter change as a start, so the primary
     /// is listed as a replica until its next monitor. After a clean-up, a server is listed as stopped until it has been probed.
@@ -287,6 +304,12 @@ impl ClusterContext {
         }
         self.await_idle(SETTLE);
         self.refresh()
+    }
+
+    /// The other node of a dual-primary pair, if both are writable.
+    fn writable_peer(&self, node: &str) -> Option<String> {
+        let is_peer = |other: &String| other != node && self.is_primary(other);
+        self.nodes().into_iter().find(is_peer).filter(|_| self.is_primary(node))
     }
 
     /// Whether this is the only writable node of a dual-primary pair.

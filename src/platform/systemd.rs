@@ -206,6 +206,13 @@ pub(crate) fn is_active(unit: &str) -> bool {
     systemctl(&["is-active", "--", unit], Deadline::after(LIMIT)).is_ok()
 }
 
+/// Whether systemd is starting or stopping the unit, or is about to.
+pub(crate) fn has_job(unit: &str) -> bool {
+    let show = Command::new("systemctl").args(["show", "--property=Job", "--value", "--", unit]);
+    show.output(Deadline::after(LIMIT))
+        .is_ok_and(|job| !job.trim().is_empty())
+}
+
 pub(crate) fn is_enabled(unit: &str) -> bool {
     systemctl(&["is-enabled", unit], Deadline::after(LIMIT)).is_ok()
 }

@@ -39,6 +39,9 @@ pub(super) fn failure(check: Check, snapshot: &Snapshot, max_lag: Option<Duratio
     };
     let accepts_primary = matches!(check, Check::Primary | Check::PrimaryOrReplica | Check::Health);
     match row.role {
+        Role::Primary if check == Check::Primary && snapshot.is_behind_peer => {
+            Some(format!("{node} has not applied all writes of its peer"))
+        }
         Role::Primary if is_draining(check, snapshot) => Some(format!("{node} is being drained for a switchover")),
         Role::Primary if accepts_primary => (!status.service.is_writable()).then(|| status.summary[0].clone()),
         Role::Replica if check != Check::Primary => replica_failure(check, status, row, max_lag),

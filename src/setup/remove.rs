@@ -18,6 +18,7 @@ use crate::cluster::configuration::Resource;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
 use crate::health::{Health, readers};
+use crate::mysql::admin::overview::Member;
 use crate::output;
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::{sbd, systemd};
@@ -126,6 +127,16 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
             );
             return Ok(Health::Degraded);
         }
+    }
+    let overview = context.overview()?;
+    let is_diverging = |member: &&Member| context.resource.is_dual_primary() && member.has_stopped_applier();
+    if let Some(member) = overview.members.iter().find(is_diverging) {
+        let text = format!(
+            "{} has stopped applying the writes of its peer, which would be lost. Follow `baton status` first. Nothing was changed.",
+            member.node
+        );
+        output::say_wrapped("", &text);
+        return Ok(Health::Degraded);
     }
     let mut notes = vec!["There is no automatic failover afterwards.".to_owned()];
     let addresses = [context.addresses(), readers::addresses(context)].concat();

@@ -1,6 +1,7 @@
 //! `baton setup --dual-primary`: clients insert into both nodes through every fault, and no committed row is lost.
 
 mod conflicts;
+mod takeover;
 
 use lab::sql::Endpoint;
 use lab::writer::{Acknowledged, Pace, Writers};
@@ -148,18 +149,23 @@ fn stop_and_compare(nodes: &Nodes, writers: &Clients) {
 }
 
 fn go_through_faults(nodes: &Nodes, writers: &Clients) {
+    let findings = nodes.sh("n1", "baton doctor --json | grep '\"problem\"'").stdout;
+    for unfounded in ["priority", "may start before"] {
+        assert!(
+            findings.contains("untested") && !findings.contains(unfounded),
+            "{findings}"
+        );
+    }
     nodes.run_on_n1(FENCE_OFF);
-    writers.await_commits("n2");
-    nodes.lab(&["kill", "n2"]);
-    writers.await_commits("n1");
-    await_pair(nodes, writers);
+    takeover::crash_with_backlog(nodes, writers);
+    takeover::standby_with_stopped_applier(nodes, writers);
     conflicts::resolve_in_favour_of_n2(nodes);
     conflicts::resolve_reused_unique_key(nodes);
     await_pair(nodes, writers);
     partition(nodes, writers);
     isolation_and_stale_boot(nodes, writers);
     loss_of_all_but_corosync(nodes, writers);
-    drained_standby(nodes, writers);
+    takeover::drained_stops(nodes, writers);
     stop_and_compare(nodes, writers);
 }
 
@@ -223,19 +229,6 @@ fn loss_of_all_but_corosync(nodes: &Nodes, writers: &Clients) {
     await_pair(nodes, writers);
 }
 
-/// The node with the virtual IP is taken out of service from its peer, and no request fails.
-fn drained_standby(nodes: &Nodes, writers: &Clients) {
-    let vip = Endpoint::at(&nodes.lab.vip());
-    let holder = client::host_name(&vip);
-    let other = if holder == "n1" { "n2" } else { "n1" };
-    must(lab::application::during(&vip, || {
-        nodes.run_on(other, &format!("baton standby {holder} --yes"));
-        Ok(())
-    }));
-    nodes.run_on(other, &format!("baton unstandby {holder}"));
-    await_pair(nodes, writers);
-}
-
 fn boot_alone(nodes: &Nodes, node: &str, peer: &str) {
     nodes.lab(&["poweron", node]);
     await_status(nodes, node, &format!("baton confirm-off {peer}"));
@@ -265,6 +258,7 @@ fn maintain_and_recover(flavour: Flavour) {
     block_replication(&nodes, &writers);
     nodes.run_on_n1("baton rebuild n1 --yes");
     await_pair(&nodes, &writers);
+    takeover::blocked_during_rejoin(&nodes, &writers);
 
     nodes.run_on_n1(FENCE_OFF);
     nodes.run_on_n1("baton standby n2 --yes");
@@ -276,6 +270,8 @@ fn maintain_and_recover(flavour: Flavour) {
     nodes.lab(&["poweron", "n2"]);
     nodes.until("n1", "baton unstandby n2");
     await_pair(&nodes, &writers);
+
+    takeover::return_after_accepted_loss(&nodes, &writers);
 
     // n2 has received rows that it has not applied.
     nodes.sql("n2", "STOP REPLICA SQL_THREAD");
@@ -292,9 +288,20 @@ fn maintain_and_recover(flavour: Flavour) {
     stop_and_compare(&nodes, &writers);
 
     conflicts::rebuild_where_repair_is_impossible(&nodes);
+    refuse_removal_after_a_change(&nodes);
     nodes.run_on_n1("baton remove --all --yes");
     nodes.sql("n1", "INSERT INTO app.sales (token) VALUES ('afterwards')");
     await_equal(&nodes, "sales");
+}
+
+/// The peer is put in standby while the question is open.
+fn refuse_removal_after_a_change(nodes: &Nodes) {
+    nodes.run_on_n1(
+        ": >/tmp/asked; { until grep -q Continue /tmp/asked; do sleep 0.2; done; baton standby n2 --yes >&2; echo y; } |
+        script --quiet --command 'baton remove --all' /dev/null >/tmp/asked; grep 'changed in the meantime' /tmp/asked",
+    );
+    nodes.run_on_n1("baton unstandby n2");
+    nodes.until("n1", "baton status");
 }
 
 fn enable_event_of_second_node(nodes: &Nodes) {
@@ -327,13 +334,17 @@ fn check_haproxy_keeps_one_server(nodes: &Nodes, writers: &Clients) {
     assert_eq!(answers(), "n2 n2 n2");
 }
 
-/// Corosync still works, so Pacemaker fences neither node. One of them must give way.
-fn block_replication(nodes: &Nodes, writers: &Clients) {
+fn block_port(nodes: &Nodes) {
     let peer = nodes.address("n2");
     nodes.run_on_n1(&format!(
         "nft 'add table ip block; add chain ip block in {{ type filter hook input priority -500; }};
         add rule ip block in ip saddr {peer} tcp dport 3306 drop; add rule ip block in ip saddr {peer} tcp sport 3306 drop'"
     ));
+}
+
+/// Corosync still works, so Pacemaker fences neither node. One of them must give way.
+fn block_replication(nodes: &Nodes, writers: &Clients) {
+    block_port(nodes);
     await_status(nodes, "n1", "Only n1 is writable");
     writers.await_commits("n1");
     nodes.run_on_n1("nft delete table ip block");

@@ -102,7 +102,7 @@ impl Overview {
 
 fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Reports> {
     let host = || match resource.is_dual_primary() {
-        true => Host::in_cluster(context, config),
+        true => Host::in_cluster(context, config, None),
         false => Host::open(context, config, None),
     };
     let ((statuses, backlogs), (conditions, (failures, notices))) = both(

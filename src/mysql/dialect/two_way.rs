@@ -1,13 +1,11 @@
 //! What a server needs in addition when it is a semi-sync source and a replica at the same time.
 
-use std::collections::BTreeMap;
-
 use super::mariadb::MariaDb;
 use super::mysql::MySql;
 use super::{Family, product};
 use crate::error::Result;
 use crate::mysql::connection::Connection;
-use crate::mysql::node::{Database, Source};
+use crate::mysql::node::{Database, Settings, Source};
 
 const SETTINGS: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('auto_increment_increment', 'auto_increment_offset', \
     'gtid_domain_id', 'server_id', 'binlog_format', 'binlog_row_image', 'slave_exec_mode', 'replica_exec_mode', \
@@ -29,8 +27,8 @@ pub(crate) fn database(mut connection: Connection) -> Result<Box<dyn TwoWay>> {
 }
 
 /// The variables that keep the writes of two servers apart and their conflicts visible. Every account may read them.
-pub(crate) fn settings(connection: &mut Connection) -> Result<BTreeMap<String, String>> {
-    let mut found = BTreeMap::new();
+pub(crate) fn settings(connection: &mut Connection) -> Result<Settings> {
+    let mut found = Settings::new();
     for row in connection.rows(SETTINGS)? {
         let value = row.get(&["Value"]).unwrap_or_default();
         found.insert(row.text(&["Variable_name"])?.to_owned(), value.to_owned());

@@ -4,7 +4,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::node::Node;
+use super::host::PairHost;
 use crate::cluster::{Cluster, Tools, escape_non_ascii};
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::fact;
@@ -149,7 +149,7 @@ fn describe(session: &mut Session, conflicts: &[Conflict], own_name: &str, peer:
         .collect())
 }
 
-pub(super) fn publish(node: &Node<'_>, server: &Server) -> Result<()> {
+pub(super) fn publish(node: &PairHost<'_>, server: &Server) -> Result<()> {
     let name = fact(&node.context.instance, ATTRIBUTE);
     let error = server.conflict().map_or("", |error| &error.text);
     let is_new = node.host.unchanged_for("conflict", error)?.is_zero();

@@ -1,12 +1,11 @@
-//! The next step of a node, and what is wrong with it: pure functions.
+//! The next step of a node: pure functions.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::mysql::decide::connectivity::Connectivity;
-use crate::mysql::decide::reason::Reason;
 use crate::mysql::gtid::Position;
-use crate::mysql::state::{Condition, ConditionKind, Cure, Link, Server, Thread, ThreadError};
+use crate::mysql::node::Settings;
+use crate::mysql::state::{Server, Thread, ThreadError};
 
 /// ER_DUP_ENTRY and ER_KEY_NOT_FOUND.
 const CONFLICTS: [u32; 2] = [1062, 1032];
@@ -21,8 +20,6 @@ const REQUIRED: [(&str, &str); 6] = [
 ];
 /// These must differ between the nodes. MySQL has no `gtid_domain_id`.
 const DISTINCT: [&str; 3] = ["server_id", "gtid_domain_id", "auto_increment_offset"];
-
-pub(super) type Settings = BTreeMap<String, String>;
 
 #[derive(Debug, Clone)]
 pub(super) enum Peer {
@@ -45,6 +42,7 @@ pub(super) struct View {
     pub(super) peer: Peer,
     /// See [`super::record`].
     pub(super) has_all_commits: bool,
+    pub(super) accepted_losses: u64,
     /// This server has executed what the peer had a moment ago.
     pub(super) is_caught_up: bool,
     /// The peer has received what this server had a moment ago.
@@ -58,12 +56,23 @@ pub(super) struct View {
 pub(super) enum Step {
     ContinueAlone,
     RecordAllCommits,
+    ForgetAllCommits,
     /// Restarts replication from the start of the backlog, and so deletes the relay log.
     Attach,
     StartReceiver,
     StartApplier,
     WaitForPeer,
     EnableWrites,
+}
+
+impl Peer {
+    fn is_writable(&self) -> bool {
+        match self {
+            Peer::Running(server) => !server.read_only,
+            Peer::Unreachable { is_writable, .. } => *is_writable,
+            Peer::Stopped | Peer::Lost => false,
+        }
+    }
 }
 
 impl Server {
@@ -79,6 +88,11 @@ impl Server {
         self.receives() && self.link.as_ref().is_some_and(|link| link.applier == Thread::Running)
     }
 
+    /// Whether the peer's commits may wait for this server. They do not for one that has not replicated since its start.
+    pub(super) fn may_be_awaited(&self) -> bool {
+        self.waits_for_peer() || self.read_only && self.is_attached()
+    }
+
     /// In this state there is nothing to do, and no need to ask Pacemaker or the peer.
     pub(super) fn is_paired(&self) -> bool {
         let is_source = self.waits_for_peer() && self.semi_sync.clients > 0;
@@ -87,7 +101,7 @@ impl Server {
 
     /// A restored MySQL server cannot get its own transactions back. A writable one only seems to lack some, because it has
     /// written more since it was observed.
-    fn would_skip_own(&self, peer: &Server) -> bool {
+    pub(super) fn would_skip_own(&self, peer: &Server) -> bool {
         self.read_only && self.skips_own_transactions && self.lost_own(&peer.gtids)
     }
 
@@ -105,12 +119,15 @@ pub(super) fn next_step(view: &View) -> Option<Step> {
     let has_passing_error = server.link.as_ref().is_some_and(|link| link.applier_error.is_some());
     match &view.peer {
         Peer::Stopped if server.semi_sync.source_enabled => Some(Step::ContinueAlone),
+        // The peer serves without this node, as after `baton accept-loss`.
+        peer if peer.is_writable() && server.read_only && view.has_all_commits => Some(Step::ForgetAllCommits),
         _ if has_passing_error && server.may_resume_applier() => Some(Step::StartApplier),
         Peer::Stopped if server.read_only => (view.has_all_commits && may_open(view)).then_some(Step::EnableWrites),
         Peer::Stopped => record_all_commits(view),
         Peer::Lost | Peer::Unreachable { .. } => None,
-        // Without replication, a flapping link does not hold up the peer's commits.
+        // Without replication, neither a flapping link nor a full disk holds up the peer's commits.
         Peer::Running(_) if server.read_only && view.connectivity.has_better_peer() => None,
+        Peer::Running(_) if server.read_only && server.full_disk().is_some() => None,
         Peer::Running(peer) => replication_step(server, peer).or_else(|| pairing_step(view, peer)),
     }
 }
@@ -194,11 +211,11 @@ pub(super) fn must_leave_clients(server: &Server, connectivity: Connectivity) ->
 
 pub(super) fn blocks_peer(view: &View) -> bool {
     let peer_waits = match &view.peer {
-        Peer::Running(peer) => !peer.read_only && peer.waits_for_peer(),
-        Peer::Unreachable { is_writable, .. } => *is_writable && !view.server.read_only && view.server.waits_for_peer(),
+        Peer::Running(peer) => peer.waits_for_peer(),
+        Peer::Unreachable { .. } => view.server.may_be_awaited(),
         Peer::Stopped | Peer::Lost => false,
     };
-    peer_waits && !view.server.receives()
+    peer_waits && view.peer.is_writable() && !view.server.receives()
 }
 
 /// MariaDB's position for replicating from the peer: in each domain, that of the server which is behind. A source rejects a
@@ -242,134 +259,4 @@ pub(super) fn misconfiguration(own: &Settings, peer: Option<&Settings>) -> Optio
     }
     let name = "auto_increment_increment";
     (own.get(name) != peer.get(name)).then(|| format!("{name} differs between the nodes"))
-}
-
-pub(super) fn condition(kind: ConditionKind, cure: Option<Cure>, reason: String) -> Condition {
-    Condition {
-        reason,
-        quarantined: false,
-        cure,
-        kind,
-    }
-}
-
-/// What is wrong on this node, the most important first.
-pub(super) fn diagnose(view: &View) -> Option<Condition> {
-    let (server, name) = (&view.server, &view.peer_name);
-    if let Some(reason) = server.gtid_problem().or_else(|| server.full_disk()) {
-        return Some(reason.condition());
-    }
-    if server.read_only && view.connectivity.has_better_peer() {
-        return view.connectivity.problem().map(|reason| reason.condition());
-    }
-    if let Some(problem) = &view.misconfiguration {
-        return Some(misconfigured(problem));
-    }
-    if let Some(problem) = server
-        .link
-        .as_ref()
-        .and_then(|link| applier_problem(link, server, name))
-    {
-        return Some(problem);
-    }
-    let (kind, cure, reason) = match &view.peer {
-        Peer::Stopped if !server.read_only => (
-            ConditionKind::TooFewReplicas,
-            None,
-            format!("{name} is down, so the latest commits exist only on this node"),
-        ),
-        Peer::Stopped => (
-            ConditionKind::Other,
-            Some(Cure::AcceptLoss),
-            format!(
-                "this node stays read-only, because {name} may have committed transactions that it lacks: start {name}. If \
-                 that node is permanently lost:"
-            ),
-        ),
-        Peer::Lost if !server.waits_for_peer() => (
-            ConditionKind::TooFewReplicas,
-            None,
-            format!("{name} is joining the cluster, or is lost and not fenced yet"),
-        ),
-        Peer::Lost => (
-            ConditionKind::TooFewReplicas,
-            None,
-            format!("this node cannot continue alone until {name} is fenced"),
-        ),
-        Peer::Unreachable { error, .. } => (
-            ConditionKind::ReceiverFailed,
-            None,
-            format!("this node cannot reach the server on {name}: {error}"),
-        ),
-        Peer::Running(peer) => return beside_running_peer(view, peer),
-    };
-    Some(condition(kind, cure, reason))
-}
-
-pub(super) fn misconfigured(problem: &str) -> Condition {
-    let reason = format!("{problem}: correct it with SET GLOBAL and in the option file (see docs/dual-primary.md)");
-    condition(ConditionKind::Other, None, reason)
-}
-
-fn applier_problem(link: &Link, server: &Server, name: &str) -> Option<Condition> {
-    if let Some(error) = server.conflict() {
-        let reason = format!(
-            "write conflict: nothing from {name} is applied until it is resolved: error {}: {}",
-            error.code, error.text
-        );
-        return Some(condition(ConditionKind::Conflict, None, reason));
-    }
-    if link.applier != Thread::Stopped {
-        return None;
-    }
-    Some(match &link.applier_error {
-        Some(error) => {
-            let reason = format!(
-                "this node cannot apply a transaction from {name}: error {}: {}",
-                error.code, error.text
-            );
-            condition(
-                ConditionKind::Other,
-                (!error.may_pass()).then_some(Cure::Rebuild),
-                reason,
-            )
-        }
-        None if link.receiver == Thread::Stopped => return None,
-        None => Reason::ReplicationStopped.condition(),
-    })
-}
-
-fn beside_running_peer(view: &View, peer: &Server) -> Option<Condition> {
-    let (server, name) = (&view.server, &view.peer_name);
-    if server.would_skip_own(peer) {
-        return Some(Reason::LostOwnTransactions(name.clone()).condition());
-    }
-    let link = server.link.as_ref().filter(|_| !server.receives());
-    if let Some(error) = link.and_then(|link| link.receiver_error.clone()) {
-        return Some(Reason::ReceiverFailed(error).condition());
-    }
-    let (kind, reason) = if server.read_only && !view.is_caught_up {
-        (
-            ConditionKind::Lagging,
-            format!("this node is read-only until it has caught up with {name}"),
-        )
-    } else if server.read_only {
-        (
-            ConditionKind::Lagging,
-            format!("this node is read-only until {name} replicates from it semi-synchronously"),
-        )
-    } else if !server.waits_for_peer() {
-        (
-            ConditionKind::TooFewReplicas,
-            format!("commits do not wait for {name} until it has caught up"),
-        )
-    } else if server.semi_sync.clients == 0 {
-        (
-            ConditionKind::TooFewReplicas,
-            format!("commits are waiting for {name} to connect"),
-        )
-    } else {
-        return None;
-    };
-    Some(condition(kind, None, reason))
 }

@@ -1,9 +1,11 @@
 use std::time::Duration;
 
 use super::decide::*;
+use super::diagnose::diagnose;
 use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::decide::tests::{gtids, list, server};
-use crate::mysql::state::{ConditionKind, Cure, Server, Thread, ThreadError};
+use crate::mysql::node::Settings;
+use crate::mysql::state::{ConditionKind, Cure, Disk, Server, Thread, ThreadError};
 
 /// Writable, and waiting for a connected peer.
 fn paired() -> Server {
@@ -58,6 +60,7 @@ fn view(server: Server, peer: Peer) -> View {
         peer_name: "n1".to_owned(),
         peer,
         has_all_commits: false,
+        accepted_losses: 0,
         is_caught_up: true,
         peer_is_caught_up: true,
         misconfiguration: None,
@@ -105,8 +108,10 @@ fn a_node_that_boots_alone_opens_only_with_all_commits() {
     assert_eq!(diagnose(&alone).unwrap().cure, Some(Cure::AcceptLoss));
     alone.has_all_commits = true;
     assert_eq!(next_step(&alone), Some(Step::EnableWrites));
-    for peer in [Peer::Lost, unreachable()] {
-        assert_eq!(next_step(&View { peer, ..alone.clone() }), None);
+    let beside = |peer| next_step(&View { peer, ..alone.clone() });
+    assert_eq!(beside(Peer::Lost), None);
+    for writable in [unreachable(), running(paired())] {
+        assert_eq!(beside(writable), Some(Step::ForgetAllCommits));
     }
 }
 
@@ -123,7 +128,6 @@ fn a_returning_node_opens_when_it_has_caught_up_and_both_wait() {
     let ready = view(read_only(paired()), running(paired()));
     let behind = View {
         is_caught_up: false,
-        has_all_commits: true,
         ..ready.clone()
     };
     let misconfigured = View {
@@ -202,6 +206,17 @@ fn of_two_disconnected_nodes_one_gives_way_first() {
     assert!(!gives_way("n2", unreachable(), 19) && gives_way("n2", unreachable(), 20));
     assert!(!gives_way("n0", unreachable(), 39) && gives_way("n0", unreachable(), 40));
     assert!(!gives_way("n2", Peer::Lost, 99) && !gives_way("n2", running(server()), 99));
+}
+
+#[test]
+fn a_rejoining_node_with_a_full_disk_is_stopped_once_and_stays_out() {
+    let mut rejoining = read_only(not_waiting(paired()));
+    rejoining.disk = Disk::Full("/var/lib/mysql".to_owned());
+    assert!(rejoining.may_be_awaited());
+    let mut restarted = with_threads(rejoining, Thread::Stopped, Thread::Stopped);
+    restarted.gtids = gtids("0-1-5", "0-1-5", "");
+    assert!(!restarted.may_be_awaited());
+    assert_eq!(next_step(&view(restarted, running(not_waiting(paired())))), None);
 }
 
 #[test]

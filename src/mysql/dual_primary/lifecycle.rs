@@ -1,21 +1,20 @@
-//! All actions except the recurring monitor. None of them makes a server writable.
+//! The parts of the actions that deal with the host: its programs, files and processes. None of them makes a server writable.
 
 use std::path::Path;
 
 use super::binlog_state;
-use super::node::Node;
+use super::host::PairHost;
+use super::membership;
+use crate::cluster::configuration::discarded_attribute;
 use crate::error::{Error, Result};
 use crate::mysql::admin::options;
 use crate::mysql::agent::upgrade;
 use crate::mysql::config::Config;
-use crate::mysql::decide::start::Recovery;
-use crate::mysql::node::{ClusterState, LocalServer};
+use crate::mysql::node::{ClusterState, Pair};
 use crate::mysql::reseed::{self, give};
-use crate::mysql::server::stop_replication::aborting_workers;
 use crate::mysql::server::{daemon, datadir, launch, owner, unit};
-use crate::mysql::state::{Answer, FailedAction, Liveness, Seen};
+use crate::mysql::state::{FailedAction, Liveness};
 use crate::ocf::env::Context;
-use crate::ocf::notify::Moment;
 use crate::ocf::params::Strictness;
 use crate::ocf::{OcfCode, Outcome, log};
 
@@ -43,13 +42,13 @@ pub(super) fn probe(context: &Context, config: &Config) -> Result<Outcome> {
     Ok(Outcome::SUCCESS)
 }
 
-pub(super) fn start(node: &Node<'_>) -> Result<Outcome> {
+pub(super) fn start(node: &PairHost<'_>) -> Result<Outcome> {
     let result = start_read_only(node).map(|()| Outcome::SUCCESS);
     node.host.note_result(FailedAction::Start, &result);
     result
 }
 
-fn start_read_only(node: &Node<'_>) -> Result<()> {
+fn start_read_only(node: &PairHost<'_>) -> Result<()> {
     let (context, config) = (node.context, node.config);
     if !context.clone || context.promotable || !context.notifies {
         let allowed = "the resource must be a plain clone with the meta attribute notify=true";
@@ -67,18 +66,9 @@ fn start_read_only(node: &Node<'_>) -> Result<()> {
         )));
     }
     let _lock = owner::take(&config.datadir, &context.instance)?;
-    node.cluster.reset_private(&node.stopping_attribute())?;
-    let server = match node.host.liveness()? {
-        Liveness::Running(_) => node.host.await_ready()?,
-        Liveness::Absent => {
-            binlog_state::initialize(config, context.deadline)?;
-            // Transactions that no client was told about are committed, and reach the peer like any others.
-            node.host.launch(Recovery::Commit)?
-        }
-    };
-    if !server.fully_read_only {
-        node.host.make_read_only()?;
-    }
+    node.cluster.delete_attribute(&discarded_attribute(&context.instance))?;
+    binlog_state::initialize(config, context.deadline)?;
+    let server = membership::start(&node.node())?;
     if let Err(error) = upgrade::launch(config, &server.version) {
         log::warning(&error.to_string());
     }
@@ -86,23 +76,11 @@ fn start_read_only(node: &Node<'_>) -> Result<()> {
 }
 
 /// Every action reads the parameters again. A failure here would restart the server.
-pub(super) fn reload(node: &Node<'_>) -> Outcome {
-    if let Err(error) = node.switch_events() {
+pub(super) fn reload(node: &PairHost<'_>) -> Outcome {
+    if let Err(error) = node.node().switch_events() {
         log::error(&format!("cannot change the event scheduler setting: {error}"));
     }
     Outcome::SUCCESS
-}
-
-/// Releases the waiting commits as soon as the peer is stopped or fenced. The next monitor would do the same.
-pub(super) fn notify(node: &Node<'_>) -> Result<Outcome> {
-    let notify = &node.context.notify;
-    if let (Some(Moment::PostStop), [peer]) = (notify.moment, notify.stops())
-        && *peer != node.cluster.node
-        && node.connect()?.observe()?.semi_sync.source_enabled
-    {
-        node.continue_alone(peer)?;
-    }
-    Ok(Outcome::SUCCESS)
 }
 
 /// Needs no valid parameter except the data directory: a stop that fails gets the node fenced.
@@ -116,14 +94,17 @@ pub(super) fn stop(context: &Context) -> Result<Outcome> {
         )));
     }
     let config = Config::from(context);
-    let node = config.as_ref().ok().and_then(|config| Node::open(context, config).ok());
+    let node = config
+        .as_ref()
+        .ok()
+        .and_then(|config| PairHost::open(context, config).ok());
     let warn = |result: Result<()>| result.unwrap_or_else(|error| log::warning(&error.to_string()));
     if let Some(node) = &node {
         warn(node.publish_writable(None));
     }
     if let Liveness::Running(process) = daemon::find(datadir)? {
         if let Some(node) = node.as_ref().filter(|_| !process.is_frozen())
-            && let Err(error) = leave_pair(node)
+            && let Err(error) = membership::leave(&node.node())
         {
             // Its shutdown would hang as well, while the peer's commits wait.
             log::error(&format!("{error}: killing the server"));
@@ -137,28 +118,4 @@ pub(super) fn stop(context: &Context) -> Result<Outcome> {
     }
     warn(owner::release(datadir));
     Ok(Outcome::SUCCESS)
-}
-
-/// Makes the server read-only, and then lets the peer continue alone.
-fn leave_pair(node: &Node<'_>) -> Result<()> {
-    let server = match node.host.look(node.config.hang_timeout)? {
-        Seen::Running(_, Answer::Server(server)) => server,
-        Seen::Running(process, Answer::Silent(how)) if process.listens_on(&node.config.socket) => {
-            return Err(Error::State(how));
-        }
-        // It refuses the agent, or is still starting: an ordinary shutdown works.
-        Seen::Running(..) | Seen::Absent => return Ok(()),
-    };
-    if !server.fully_read_only {
-        // The applier's commits may be waiting for a peer that is unreachable.
-        aborting_workers(node.config, || node.host.make_read_only())?;
-    }
-    let mut database = node.connect()?;
-    database.end_sessions(&[])?;
-    database.disable_semi_sync()?;
-    let told = node.cluster.set_private(&node.stopping_attribute(), "1");
-    if let Err(error) = told.and(database.prepare_shutdown()) {
-        log::debug(&format!("cannot prepare the shutdown: {error}"));
-    }
-    Ok(())
 }

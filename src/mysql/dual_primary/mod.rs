@@ -8,28 +8,34 @@
 //! Only a recurring monitor makes a server writable. Pacemaker starts that monitor after the peer has handled the notification of
 //! the start, and runs one action of a resource at a time. So a peer that saw this node stopped has finished acting on that.
 
+pub(crate) mod address;
 mod binlog_state;
 mod conflict;
 mod decide;
 #[cfg(test)]
 mod decide_tests;
+mod diagnose;
+mod host;
 mod lifecycle;
-mod monitor;
-mod node;
+pub(super) mod membership;
+pub(super) mod monitor;
+pub(super) mod node;
 mod observe;
 pub(crate) mod record;
 pub(crate) mod resolve;
 
 use std::process::ExitCode;
 
+use super::best_effort;
 use super::config::{self, Config};
 pub(crate) use super::dialect::table::rows::Key;
+use super::server::rotation;
 use crate::error::Result;
 use crate::ocf::env::Context;
 use crate::ocf::params::Strictness;
-use crate::ocf::{self, Action, Agent, Outcome};
+use crate::ocf::{self, Action, Agent, OcfCode, Outcome};
 pub(crate) use conflict::published_rows;
-use node::Node;
+use host::PairHost;
 
 pub(crate) const AGENT: Agent = Agent {
     name: "dual-primary",
@@ -62,12 +68,31 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     match action {
         Action::ValidateAll => lifecycle::validate(context, &config),
         Action::Monitor if context.probe => lifecycle::probe(context, &config),
-        Action::Monitor => monitor::run(&Node::open(context, &config)?),
-        Action::Start => lifecycle::start(&Node::open(context, &config)?),
-        Action::Notify => lifecycle::notify(&Node::open(context, &config)?),
-        Action::ReloadAgent => Ok(lifecycle::reload(&Node::open(context, &config)?)),
+        Action::Monitor => recurring_monitor(&PairHost::open(context, &config)?),
+        Action::Start => lifecycle::start(&PairHost::open(context, &config)?),
+        Action::Notify => membership::notify(&PairHost::open(context, &config)?.node()),
+        Action::ReloadAgent => Ok(lifecycle::reload(&PairHost::open(context, &config)?)),
         Action::Stop | Action::Promote | Action::Demote | Action::MetaData => Ok(Outcome::SUCCESS),
     }
+}
+
+fn recurring_monitor(pair: &PairHost<'_>) -> Result<Outcome> {
+    let host = &pair.host;
+    best_effort("run the connectivity check", host.check_connectivity());
+    best_effort("make virtual IPs wait for the backlog", address::enable_check());
+    let outcome = monitor::run(&pair.node())?;
+    // A failure must be reported without delay.
+    if outcome.code == OcfCode::Success {
+        best_effort("publish this node's health for crm_mon", host.show_health());
+        best_effort("withdraw an old failure", host.expire_failure());
+        best_effort(
+            "publish this node's notices",
+            host.publish_notices(pair.scheduled_events()),
+        );
+        best_effort("reopen rotated logs", rotation::reopen_rotated_logs(pair.config));
+        best_effort("start a refused virtual IP again", address::retry_refused(pair));
+    }
+    Ok(outcome)
 }
 
 #[cfg(test)]

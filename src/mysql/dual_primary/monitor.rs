@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use super::decide::{self, Peer, Step, View, blocks_peer, diagnose, must_give_way, must_leave_clients, next_step};
+use super::decide::{self, Peer, Step, View, blocks_peer, must_give_way, must_leave_clients, next_step};
+use super::diagnose::{self, diagnose};
 use super::node::Node;
-use super::{conflict, observe, record, resolve};
+use super::observe;
 use crate::error::Result;
 use crate::mysql::decide::reason::Reason;
-use crate::mysql::node::{ClusterState, LocalServer, Store};
-use crate::mysql::server::rotation;
 use crate::mysql::state::{Answer, Condition, ConditionKind, Disk, Seen, Server};
 use crate::ocf::{OcfCode, Outcome, log};
 
@@ -21,12 +20,13 @@ enum Finding {
     Failed(String),
 }
 
-pub(super) fn run(node: &Node<'_>) -> Result<Outcome> {
-    if let Err(error) = node.host.check_connectivity() {
-        log::debug(&format!("cannot run the connectivity check: {error}"));
-    }
-    let finding = match node.host.look(node.config.hang_timeout)? {
+pub(crate) fn run(node: &Node<'_>) -> Result<Outcome> {
+    let finding = match node.resource.look()? {
         Seen::Absent => {
+            // The peer's applier needs that to finish its backlog, and the virtual IP waits for the applier.
+            if let Err(error) = node.pair.publish_stopping() {
+                log::warning(&format!("cannot publish that the server is gone: {error}"));
+            }
             return Ok(failed(
                 node,
                 OcfCode::NotRunning,
@@ -37,29 +37,22 @@ pub(super) fn run(node: &Node<'_>) -> Result<Outcome> {
         Seen::Running(_, Answer::Refused(how)) => Finding::Works(Some(Reason::AgentRefused(how).condition())),
         // A restart would not repair Pacemaker's tools or the network.
         Seen::Running(_, Answer::Server(server)) => attend(node, *server).unwrap_or_else(|error| {
-            Finding::Works(Some(decide::condition(ConditionKind::Other, None, error.to_string())))
+            Finding::Works(Some(diagnose::condition(ConditionKind::Other, None, error.to_string())))
         }),
     };
     let condition = match finding {
         Finding::Works(condition) => condition,
         Finding::Failed(reason) => return Ok(failed(node, OcfCode::ErrGeneric, reason)),
     };
-    let chores = [
-        node.host.publish_condition(condition.as_ref()),
-        node.host.show_health(),
-        node.host.expire_failure(),
-        node.host.publish_notices(node.scheduled_events()),
-        rotation::reopen_rotated_logs(node.config),
-    ];
-    for error in chores.into_iter().filter_map(Result::err) {
-        log::debug(&error.to_string());
+    if let Err(error) = node.resource.cluster.publish_condition(condition.as_ref()) {
+        log::debug(&format!("cannot publish this node's condition: {error}"));
     }
     Ok(condition.map_or(Outcome::SUCCESS, |it| Outcome::because(OcfCode::Success, it.reason)))
 }
 
 /// The virtual IP moves without waiting for the stop.
 fn failed(node: &Node<'_>, code: OcfCode, reason: String) -> Outcome {
-    if let Err(error) = node.publish_writable(None) {
+    if let Err(error) = node.pair.publish_writable(None) {
         log::warning(&format!("cannot publish that this node is not writable: {error}"));
     }
     Outcome::because(code, reason)
@@ -67,18 +60,22 @@ fn failed(node: &Node<'_>, code: OcfCode, reason: String) -> Outcome {
 
 fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
     if !server.read_only && server.disk == Disk::Fine {
-        let limit = node.config.write_timeout.min(node.context.deadline.remaining() / 2);
-        server.disk = node.host.probe_disk(limit)?;
+        let limit = node
+            .resource
+            .config
+            .write_timeout
+            .min(node.resource.context.deadline.remaining() / 2);
+        server.disk = node.resource.server.probe_disk(limit)?;
     }
     match &server.disk {
         Disk::Stuck(how) => return Ok(Finding::Failed(Reason::DiskStuck(how.clone()).to_string())),
-        // It cannot acknowledge either, so the peer's commits would wait as well.
-        Disk::Full(place) if !server.read_only && server.waits_for_peer() => {
+        // The receiver would wait for space, and the peer's commits with it.
+        Disk::Full(place) if server.may_be_awaited() && (!server.read_only || node.pair.peer()?.is_writable) => {
             return Ok(Finding::Failed(Reason::DiskFull(place.clone()).to_string()));
         }
         _ => {}
     }
-    let connectivity = node.host.connectivity();
+    let connectivity = node.resource.cluster.connectivity();
     if let Some(reason) = connectivity
         .problem()
         .filter(|_| must_leave_clients(&server, connectivity))
@@ -88,47 +85,58 @@ fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
         )));
     }
     let mut condition =
-        decide::misconfiguration(&node.settings()?, None).map(|problem| decide::misconfigured(&problem));
+        decide::misconfiguration(&node.pair.own_settings()?, None).map(|problem| diagnose::misconfigured(&problem));
     let mut view = None;
     if !server.is_paired() {
         let last = take_steps(node, server)?;
         (server, condition) = (last.server.clone(), diagnose(&last));
         view = Some(last);
     }
-    node.publish_writable(Some(&server))?;
+    node.pair.publish_writable(Some(&server))?;
     let is_blocking = view.as_ref().is_some_and(blocks_peer);
-    let blocked_for = node.host.unchanged_for("blocks-peer", &is_blocking.to_string())?;
-    if let Some(view) =
-        view.filter(|it| must_give_way(it, &node.cluster.node, blocked_for, node.config.policy.alone_after))
-    {
+    let blocked_for = node
+        .resource
+        .store
+        .unchanged_for("blocks-peer", &is_blocking.to_string())?;
+    let (own_name, alone_after) = (
+        node.resource.cluster.own_name(),
+        node.resource.config.policy.alone_after,
+    );
+    if let Some(view) = view.filter(|it| must_give_way(it, own_name, blocked_for, alone_after)) {
         let name = view.peer_name;
         return Ok(Finding::Failed(format!(
             "cannot receive from {name}: stopping, so that {name} can continue alone"
         )));
     }
-    conflict::publish(node, &server)?;
+    node.pair.publish_conflict(&server)?;
+    node.resource.server.report_backlog(&server);
     Ok(Finding::Works(condition.or_else(|| weakness(node, &server))))
 }
 
 fn weakness(node: &Node<'_>, server: &Server) -> Option<Condition> {
-    if let Some(winner) = resolve::unfinished(&node.context.instance) {
+    if let Some(winner) = node.pair.unfinished_repair() {
         let reason = format!("`baton repair --keep {winner}` is running, or was interrupted and must be repeated");
-        return Some(decide::condition(ConditionKind::Other, None, reason));
+        return Some(diagnose::condition(ConditionKind::Other, None, reason));
     }
-    let policy = node.config.policy;
+    let policy = node.resource.config.policy;
     let lag = server.link.as_ref().and_then(|link| link.lag);
-    let reason = match &node.config.mistake {
+    let reason = match &node.resource.config.mistake {
         _ if server.disk == Disk::Locked => Reason::WritesLocked,
         _ if lag.is_some_and(|lag| lag > policy.max_lag) => Reason::Lagging(policy.max_lag),
         Some(mistake) => Reason::Mistake(mistake.clone()),
-        None => node.host.connectivity().problem().or_else(|| server.weakness(policy))?,
+        None => node
+            .resource
+            .cluster
+            .connectivity()
+            .problem()
+            .or_else(|| server.weakness(policy))?,
     };
     Some(reason.condition())
 }
 
 /// Takes each step at most once, and returns the last view.
 fn take_steps(node: &Node<'_>, server: Server) -> Result<View> {
-    let (deadline, disk) = (node.context.deadline.within(BUSY), server.disk.clone());
+    let (deadline, disk) = (node.resource.context.deadline.within(BUSY), server.disk.clone());
     let mut view = observe::view(node, server)?;
     let mut taken = Vec::new();
     while let Some(step) = next_step(&view).filter(|step| !taken.contains(step)) {
@@ -153,7 +161,8 @@ fn take_steps(node: &Node<'_>, server: Server) -> Result<View> {
 fn take(node: &Node<'_>, step: Step, view: &View) -> Result<()> {
     match (step, &view.peer) {
         (Step::ContinueAlone, _) => node.continue_alone(&view.peer_name),
-        (Step::RecordAllCommits, _) => record::write(&node.context.instance, node.config),
+        (Step::RecordAllCommits, _) => node.pair.store_all_commits(Some(view.accepted_losses)),
+        (Step::ForgetAllCommits, _) => node.pair.store_all_commits(None),
         (Step::Attach, Peer::Running(peer)) => node.attach(&view.peer_name, peer),
         (Step::Attach, _) => Ok(()),
         (Step::StartReceiver, _) => node.connect()?.start_replication(),

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::configuration::Resource;
+use crate::cluster::Cluster;
+use crate::cluster::configuration::{Configuration, Resource};
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision::{self, Parameters};
-use crate::mysql::agent::host::directory;
+use crate::mysql::agent::host::{directory, fact};
 use crate::mysql::config::{self, Config};
 use crate::mysql::dialect::rescue::Rescue;
 use crate::mysql::server::salvage::Salvage;
@@ -25,26 +26,41 @@ const LIMIT: Duration = Duration::from_secs(3600);
 struct Record {
     /// The record does not apply to other data, such as a restored backup.
     datadir_id: String,
+    /// A later `baton accept-loss` on the peer makes the record void.
+    #[serde(default)]
+    accepted_losses: u64,
+}
+
+/// The cluster option that counts the runs of `baton accept-loss`.
+fn losses_option(instance: &str) -> String {
+    fact(instance, "accepted-losses")
+}
+
+pub(super) fn accepted_losses(cib: &Configuration, instance: &str) -> u64 {
+    let count = cib.option(&losses_option(instance));
+    count.and_then(|count| count.parse().ok()).unwrap_or_default()
 }
 
 fn path(instance: &str) -> PathBuf {
     directory(instance).join("has-all-commits.json")
 }
 
-pub(super) fn exists(instance: &str, config: &Config) -> Result<bool> {
+/// The number of accepted losses in the record; none without a record for this data.
+pub(super) fn read(instance: &str, config: &Config) -> Result<Option<u64>> {
     let bytes = files::read(&path(instance))?.unwrap_or_default();
-    match format::value::<Record>(bytes) {
-        Ok(record) => Ok(datadir::is_same(
-            &record.datadir_id,
-            &datadir::identity(&config.datadir)?,
-        )),
-        Err(_) => Ok(false),
-    }
+    let Ok(record) = format::value::<Record>(bytes) else {
+        return Ok(None);
+    };
+    let applies = datadir::is_same(&record.datadir_id, &datadir::identity(&config.datadir)?);
+    Ok(applies.then_some(record.accepted_losses))
 }
 
-pub(super) fn write(instance: &str, config: &Config) -> Result<()> {
-    let datadir_id = datadir::identity(&config.datadir)?;
-    let json = serde_json::to_vec(&format::versioned(&Record { datadir_id }));
+pub(super) fn write(instance: &str, config: &Config, accepted_losses: u64) -> Result<()> {
+    let record = Record {
+        datadir_id: datadir::identity(&config.datadir)?,
+        accepted_losses,
+    };
+    let json = serde_json::to_vec(&format::versioned(&record));
     let json = json.map_err(|error| Error::os("encoding the record", error))?;
     files::private_directory(&directory(instance))?;
     files::replace(&path(instance), &json)
@@ -62,7 +78,7 @@ pub(crate) fn remove(instance: &str) -> Result<()> {
 
 /// For the node whose data a new pair starts with.
 pub(crate) fn declare_complete(instance: &str, parameters: &Parameters) -> Result<()> {
-    write(instance, &provision::config_of(parameters)?)
+    write(instance, &provision::config_of(parameters)?, 0)
 }
 
 /// Applies what the lost peer has left in the relay log, and declares this node complete.
@@ -70,7 +86,7 @@ pub(crate) fn declare_complete(instance: &str, parameters: &Parameters) -> Resul
 /// # Errors
 /// Also when the applier stops: nothing is skipped.
 pub(crate) fn accept_loss(resource: &Resource, own_name: &str) -> Result<()> {
-    let (_, config) = config::of(resource, own_name, LIMIT)?;
+    let (context, config) = config::of(resource, own_name, LIMIT)?;
     let mut database = connect::local(&config, LIMIT)?;
     if database.observe()?.link.is_some() {
         database.stop_replication()?;
@@ -88,5 +104,9 @@ pub(crate) fn accept_loss(resource: &Resource, own_name: &str) -> Result<()> {
             )));
         }
     }
-    write(&resource.id, &config)
+    let cluster = Cluster::open(&context)?;
+    let losses = accepted_losses(&cluster.configuration()?, &resource.id).saturating_add(1);
+    cluster.raise_admin_epoch()?;
+    cluster.set_property(&losses_option(&resource.id), &losses.to_string())?;
+    write(&resource.id, &config, losses)
 }

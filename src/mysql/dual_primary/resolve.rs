@@ -94,7 +94,7 @@ pub(crate) fn abandon(instance: &str) -> Result<()> {
 /// Also when a conflict cannot be resolved row by row.
 pub(crate) fn run(resource: &Resource, own_name: &str, request: &Request) -> Result<BTreeSet<Key>> {
     let (context, config) = config::of(resource, own_name, CATCH_UP)?;
-    let _lock = Host::in_cluster(&context, &config)?.lock(Guarded::Role)?;
+    let _lock = Host::in_cluster(&context, &config, None)?.lock(Guarded::Role)?;
     let mut repair = Repair {
         config: &config,
         instance: &resource.id,

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::raise_score;
 use crate::cluster::configuration::{Configuration, Resource};
-use crate::context::{self, ClusterContext};
+use crate::context::{self, ClusterContext, Standby};
 use crate::error::{Error, Result, seconds};
 use crate::floating_ip::{self, Relay};
 use crate::health::Health;
@@ -67,7 +67,7 @@ pub(crate) fn run(context: &mut ClusterContext, from: &str, to: &str) -> Option<
 
 fn on_node(context: &mut ClusterContext, from: &str, to: &str) -> Result<Drained> {
     if from == context.own_name {
-        return here(context, to);
+        return here(context, to, Standby::UntilEnded);
     }
     let arguments = ["drain", to, "--resource", &context.resource.id];
     let answer: std::result::Result<Drained, String> =
@@ -77,11 +77,14 @@ fn on_node(context: &mut ClusterContext, from: &str, to: &str) -> Result<Drained
 
 /// `baton drain`: the other end of [`run`].
 pub(crate) fn serve(context: &mut ClusterContext, to: &str) -> Result<Health> {
-    output::say(&output::shown(&here(context, to).map_err(|error| error.to_string()))?);
+    output::say(&output::shown(
+        &here(context, to, Standby::UntilEnded).map_err(|error| error.to_string()),
+    )?);
     Ok(Health::Fine)
 }
 
-fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
+/// `standby`: how long a dual-primary node stays out of service.
+pub(crate) fn here(context: &mut ClusterContext, to: &str, standby: Standby) -> Result<Drained> {
     let mut drain = Drain::prepare(&context.resource, &context.own_name)?;
     context.refresh()?;
     if !context.is_primary(&context.own_name) || !can_take_over(context, to) {
@@ -103,7 +106,7 @@ fn here(context: &mut ClusterContext, to: &str) -> Result<Drained> {
     let began = Instant::now();
     let interrupted = drain.run(Deadline::after(FINISH))?;
     let has_left = || Ok((!addresses.iter().any(is_here) && drain.is_demoted()).then_some(()));
-    if request_move(context, to)? && Deadline::after(LEAVE).poll("the demotion", STEP, has_left).is_ok() {
+    if request_move(context, to, standby)? && Deadline::after(LEAVE).poll("the demotion", STEP, has_left).is_ok() {
         notice.into_iter().for_each(Notice::keep_for_older_snapshots);
         // Without it, clients only wait longer.
         let _ = relay(context, to, &addresses, relays);
@@ -122,12 +125,12 @@ fn can_take_over(context: &ClusterContext, to: &str) -> bool {
 }
 
 /// Returns whether Pacemaker has a reason to move the clients now.
-fn request_move(context: &mut ClusterContext, to: &str) -> Result<bool> {
+fn request_move(context: &mut ClusterContext, to: &str, standby: Standby) -> Result<bool> {
     if context.resource.is_dual_primary() {
         context.refresh()?;
         let is_possible = can_take_over(context, to);
         if is_possible {
-            context.set_paused(&context.own_name, true)?;
+            context.put_in_standby(&context.own_name, standby)?;
         }
         return Ok(is_possible);
     }

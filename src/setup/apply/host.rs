@@ -15,7 +15,7 @@ use crate::floating_ip;
 use crate::mysql::admin::provision::{self, Parameters};
 use crate::mysql::admin::tuning::Tuning;
 use crate::mysql::dual_primary::record;
-use crate::operations::standby;
+use crate::operations::{peer, standby};
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{apt, firewall, install, interfaces, sbd};
 use crate::setup::facts::node::{corosync_conf, has_complete_data};
@@ -76,7 +76,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Unban(node) => pacemaker::unban(node),
         Change::Standby(node) => pacemaker::standby(node, &["--update", "on"]),
         Change::Unstandby(node) => pacemaker::standby(node, &["--delete"]),
-        Change::StopDatabase(node) => standby::pause_now(&mut pacemaker::context()?, node),
+        Change::StopDatabase(node) => stop_database(node),
         Change::Resize(nodes) => pacemaker::resize(nodes),
         Change::SetParameter { resource, name, value } => pacemaker::reload_with(resource, name, value.as_deref()),
         Change::SetTimeout(operation, seconds) => pacemaker::set_timeout(operation, *seconds),
@@ -181,4 +181,11 @@ fn leave_cluster() -> Result<()> {
     record::remove(&default_resource().id)?;
     files::remove(Path::new(corosync::KEY_FILE))?;
     files::remove(Path::new(corosync::FILE))
+}
+
+/// The peer of a dual-primary node applies its last writes before its own server is restarted.
+fn stop_database(node: &str) -> Result<()> {
+    let mut context = pacemaker::context()?;
+    standby::pause_now(&mut context, node)?;
+    peer::await_applied(&context, &context.own_name)
 }

@@ -67,6 +67,8 @@ pub(super) fn resolve_in_favour_of_n2(nodes: &Nodes) {
     let public = ["cluster", "metrics", ""].map(|route| get(nodes, "n1", route)).concat();
     assert!(!public.contains("ann-on-n1"), "{public}");
     nodes.sh("n1", "baton repair n1 --yes").expect(1);
+    let refusal = nodes.sh("n1", "baton remove --all --yes").expect(1).stdout;
+    assert!(refusal.contains("has stopped applying"), "{refusal}");
 
     let told = nodes.run_on_n1("baton repair --keep n2 --yes");
     assert!(told.contains("These rows now have the version of n2"), "{told}");

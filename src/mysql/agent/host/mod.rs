@@ -78,10 +78,10 @@ impl<'a> Host<'a> {
     }
 
     /// For a clone without roles, which publishes its state as well.
-    pub(crate) fn in_cluster(context: &'a Context, config: &'a Config) -> Result<Host<'a>> {
+    pub(crate) fn in_cluster(context: &'a Context, config: &'a Config, patience: Option<Duration>) -> Result<Host<'a>> {
         Ok(Host {
             cluster: Some(Cluster::open(context)?),
-            ..Host::open(context, config, None)?
+            ..Host::open(context, config, patience)?
         })
     }
 

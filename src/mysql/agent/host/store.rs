@@ -62,7 +62,7 @@ impl Host<'_> {
 }
 
 /// How long ago the file was written; none: not yet.
-pub(super) fn age(path: &Path) -> Option<Duration> {
+pub(crate) fn age(path: &Path) -> Option<Duration> {
     std::fs::metadata(path).ok()?.modified().ok()?.elapsed().ok()
 }
 

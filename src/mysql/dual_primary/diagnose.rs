@@ -1,0 +1,135 @@
+//! What is wrong with a node: pure functions.
+
+use super::decide::{Peer, View};
+use crate::mysql::decide::reason::Reason;
+use crate::mysql::state::{Condition, ConditionKind, Cure, Link, Server, Thread};
+
+pub(super) fn condition(kind: ConditionKind, cure: Option<Cure>, reason: String) -> Condition {
+    Condition {
+        reason,
+        quarantined: false,
+        cure,
+        kind,
+    }
+}
+
+/// What is wrong on this node, the most important first.
+pub(super) fn diagnose(view: &View) -> Option<Condition> {
+    let (server, name) = (&view.server, &view.peer_name);
+    if let Some(reason) = server.gtid_problem().or_else(|| server.full_disk()) {
+        return Some(reason.condition());
+    }
+    if server.read_only && view.connectivity.has_better_peer() {
+        return view.connectivity.problem().map(|reason| reason.condition());
+    }
+    if let Some(problem) = &view.misconfiguration {
+        return Some(misconfigured(problem));
+    }
+    if let Some(problem) = server
+        .link
+        .as_ref()
+        .and_then(|link| applier_problem(link, server, name))
+    {
+        return Some(problem);
+    }
+    let (kind, cure, reason) = match &view.peer {
+        Peer::Stopped if !server.read_only => (
+            ConditionKind::TooFewReplicas,
+            None,
+            format!("{name} is down, so the latest commits exist only on this node"),
+        ),
+        Peer::Stopped => (
+            ConditionKind::Other,
+            Some(Cure::AcceptLoss),
+            format!(
+                "this node stays read-only, because {name} may have committed transactions that it lacks: start {name}. If \
+                 that node is permanently lost:"
+            ),
+        ),
+        Peer::Lost if !server.waits_for_peer() => (
+            ConditionKind::TooFewReplicas,
+            None,
+            format!("{name} is joining the cluster, or is lost and not fenced yet"),
+        ),
+        Peer::Lost => (
+            ConditionKind::TooFewReplicas,
+            None,
+            format!("this node cannot continue alone until {name} is fenced"),
+        ),
+        Peer::Unreachable { error, .. } => (
+            ConditionKind::ReceiverFailed,
+            None,
+            format!("this node cannot reach the server on {name}: {error}"),
+        ),
+        Peer::Running(peer) => return beside_running_peer(view, peer),
+    };
+    Some(condition(kind, cure, reason))
+}
+
+pub(super) fn misconfigured(problem: &str) -> Condition {
+    let reason = format!("{problem}: correct it with SET GLOBAL and in the option file (see docs/dual-primary.md)");
+    condition(ConditionKind::Other, None, reason)
+}
+
+fn applier_problem(link: &Link, server: &Server, name: &str) -> Option<Condition> {
+    if let Some(error) = server.conflict() {
+        let reason = format!(
+            "write conflict: nothing from {name} is applied until it is resolved: error {}: {}",
+            error.code, error.text
+        );
+        return Some(condition(ConditionKind::Conflict, None, reason));
+    }
+    if link.applier != Thread::Stopped {
+        return None;
+    }
+    Some(match &link.applier_error {
+        Some(error) => {
+            let reason = format!(
+                "this node cannot apply a transaction from {name}: error {}: {}",
+                error.code, error.text
+            );
+            condition(
+                ConditionKind::Other,
+                (!error.may_pass()).then_some(Cure::Rebuild),
+                reason,
+            )
+        }
+        None if link.receiver == Thread::Stopped => return None,
+        None => Reason::ReplicationStopped.condition(),
+    })
+}
+
+fn beside_running_peer(view: &View, peer: &Server) -> Option<Condition> {
+    let (server, name) = (&view.server, &view.peer_name);
+    if server.would_skip_own(peer) {
+        return Some(Reason::LostOwnTransactions(name.clone()).condition());
+    }
+    let link = server.link.as_ref().filter(|_| !server.receives());
+    if let Some(error) = link.and_then(|link| link.receiver_error.clone()) {
+        return Some(Reason::ReceiverFailed(error).condition());
+    }
+    let (kind, reason) = if server.read_only && !view.is_caught_up {
+        (
+            ConditionKind::Lagging,
+            format!("this node is read-only until it has caught up with {name}"),
+        )
+    } else if server.read_only {
+        (
+            ConditionKind::Lagging,
+            format!("this node is read-only until {name} replicates from it semi-synchronously"),
+        )
+    } else if !server.waits_for_peer() {
+        (
+            ConditionKind::TooFewReplicas,
+            format!("commits do not wait for {name} until it has caught up"),
+        )
+    } else if server.semi_sync.clients == 0 {
+        (
+            ConditionKind::TooFewReplicas,
+            format!("commits are waiting for {name} to connect"),
+        )
+    } else {
+        return None;
+    };
+    Some(condition(kind, None, reason))
+}
