@@ -5,10 +5,11 @@ use std::collections::HashMap;
 use std::rc::Rc;
 
 use super::node::FakeNode;
+use super::pair_node;
 use super::reply::Outcome as Answer;
 use super::server::Process;
 use super::stage::{Exchange, Kind, Mishap, Pending, Reach, Stage};
-use super::world::{NAMES, Settings, World};
+use super::world::{Mode, NAMES, Settings, World};
 use crate::error::Result;
 use crate::mysql::agent::actions::{demote, monitor, notify, promote, start};
 use crate::mysql::agent::replication::acknowledge;
@@ -24,6 +25,8 @@ pub(super) enum Operation {
     Stop,
     Promote,
     Demote,
+    /// Of the virtual IP of two primaries.
+    StartAddress,
     /// `pre` or `post`, and of which operation.
     Notify(&'static str, &'static str),
 }
@@ -48,8 +51,12 @@ pub(super) struct Order {
 
 impl Order {
     pub(super) fn monitor() -> Order {
+        Order::of(Operation::Monitor)
+    }
+
+    pub(super) fn of(operation: Operation) -> Order {
         Order {
-            operation: Operation::Monitor,
+            operation,
             lists: Rc::default(),
         }
     }
@@ -61,6 +68,7 @@ impl Order {
             Operation::Stop => "stop".to_owned(),
             Operation::Promote => "promote".to_owned(),
             Operation::Demote => "demote".to_owned(),
+            Operation::StartAddress => "virtual IP".to_owned(),
             Operation::Notify(kind, operation) => format!("{kind}-{operation}"),
         }
     }
@@ -201,7 +209,11 @@ fn perform(stage: &Rc<Stage>, order: &Order, settings: Settings, instances: usiz
         cluster: &node,
         store: &node,
     };
+    if settings.mode == Mode::DualPrimary {
+        return pair_node::perform(resource, &node, order.operation);
+    }
     match order.operation {
+        Operation::StartAddress => Ok(Outcome::SUCCESS),
         Operation::Monitor => monitor::run(&resource),
         Operation::Start => start::run(&resource),
         Operation::Promote => promote::run(&resource),
@@ -213,9 +225,22 @@ fn perform(stage: &Rc<Stage>, order: &Order, settings: Settings, instances: usiz
 
 /// As src/mysql/agent/actions/stop.rs, which works with nothing but the process and does not go through the seam.
 fn stop(resource: &Resource<'_>, stage: &Stage) -> Result<Outcome> {
-    let node = stage.node;
     // Whatever comes of it, the server is stopped.
     let _ = acknowledge::complete(resource);
+    stop_server(stage)?;
+    stage.call(
+        "withdraw everything",
+        |_| Kind::Effect,
+        |world| -> Answer<()> {
+            world.machine(stage.node).attributes = super::world::Attributes::default();
+            Ok(())
+        },
+    )?;
+    Ok(Outcome::SUCCESS)
+}
+
+pub(super) fn stop_server(stage: &Stage) -> Result<()> {
+    let node = stage.node;
     stage.call(
         "stop server",
         |_| Kind::Effect,
@@ -229,16 +254,7 @@ fn stop(resource: &Resource<'_>, stage: &Stage) -> Result<Outcome> {
             }
             Ok(())
         },
-    )?;
-    stage.call(
-        "withdraw everything",
-        |_| Kind::Effect,
-        |world| -> Answer<()> {
-            world.machine(node).attributes = super::world::Attributes::default();
-            Ok(())
-        },
-    )?;
-    Ok(Outcome::SUCCESS)
+    )
 }
 
 type Prepared = Rc<(Context, Config)>;
@@ -270,7 +286,7 @@ fn environment(node: usize, order: &Order, settings: Settings, instances: usize)
     let mut pairs = vec![
         ("OCF_RESOURCE_INSTANCE".to_owned(), "db".to_owned()),
         ("OCF_RESKEY_loss".to_owned(), settings.loss.to_owned()),
-        meta("promotable", "true"),
+        meta("promotable", &(settings.mode == Mode::SinglePrimary).to_string()),
         meta("notify", "true"),
         meta("clone_max", &instances.to_string()),
         meta("promoted_max", "1"),

@@ -15,6 +15,11 @@ impl World {
         }
         self.acknowledged.sort_unstable();
         for node in self.nodes() {
+            if self.is_dual_primary() {
+                let machine = self.machine(node);
+                (machine.server.unacknowledged, machine.server.relay_log, machine.owes) = (0, 0, None);
+                machine.received.clear();
+            }
             self.count_what_is_new(node);
             self.renumber(|machine, visit| relay_logs_of(machine, visit), Some(node));
             self.renumber(|machine, visit| numbers_of(machine, node, visit), None);

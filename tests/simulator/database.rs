@@ -184,7 +184,8 @@ impl Database for FakeDatabase {
 
     fn enable_writes(&mut self) -> Result<()> {
         self.run("enable writes", "accepts writes", |world, node| {
-            world.server(node).read_only = false
+            world.server(node).read_only = false;
+            world.note_opening(node);
         })
     }
 

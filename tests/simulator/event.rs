@@ -26,6 +26,9 @@ pub(super) enum Event {
     /// What the Pacemaker of a node without quorum does there.
     Demote(usize),
     Stop(usize),
+    StartAddress(usize),
+    /// Because its node is not writable.
+    StopAddress(usize),
     // What goes wrong.
     Crash(usize),
     /// A crash after which the last transaction that a client was told of can be dropped as well.
@@ -49,6 +52,10 @@ pub(super) enum Event {
     Forget(usize),
     Want(usize),
     AcceptLoss,
+    /// `baton confirm-off` on a node that has booted without its peer.
+    ConfirmOff(usize),
+    /// Bans the virtual IP from its node for a moment.
+    MoveAddress(usize),
     SemiSyncOff(usize),
     ByHand(usize, ByHand),
 }
@@ -67,6 +74,9 @@ impl World {
             Event::Monitor(node) => return self.begun(node, &Order::monitor(), course),
             Event::Demote(node) => return self.begun(node, &self.alone(node, Operation::Demote), course),
             Event::Stop(node) => return self.begun(node, &self.alone(node, Operation::Stop), course),
+            Event::StartAddress(node) => return self.begun(node, &Order::of(Operation::StartAddress), course),
+            Event::StopAddress(_) | Event::MoveAddress(_) => self.stop_address(),
+            Event::ConfirmOff(node) => self.confirm_off(node),
             Event::Step(node) => {
                 let ended = self.go_on(node, None, course);
                 return self.ended(node, ended);
@@ -142,6 +152,7 @@ impl World {
                 self.wanted = Some(node);
                 self.abort();
             }
+            Event::AcceptLoss if self.is_dual_primary() => self.accept_loss_of_peer(),
             Event::AcceptLoss => {
                 let ended = self.configuration().epoch.as_ref().map(|epoch| epoch.number);
                 if let Some(node) = self.quorate().first().copied() {
@@ -210,13 +221,14 @@ impl World {
             && !machine.instance.unmanaged
             && machine.instance.role != super::pacemaker::Role::Stopped
             && machine.action.is_none()
+            && !machine.pair.is_unannounced
     }
 }
 
 type OfNode = fn(usize) -> Event;
 
 /// The words of events in a scenario: those with one node, and the others.
-const OF_ONE_NODE: [(&str, OfNode); 24] = [
+const OF_ONE_NODE: [(&str, OfNode); 28] = [
     ("receive", Event::Receive),
     ("apply", Event::Apply),
     ("connect", Event::Connect),
@@ -226,6 +238,10 @@ const OF_ONE_NODE: [(&str, OfNode); 24] = [
     ("hear", Event::Hear),
     ("begin-demote", Event::Demote),
     ("begin-stop", Event::Stop),
+    ("start-address", Event::StartAddress),
+    ("stop-address", Event::StopAddress),
+    ("move-address", Event::MoveAddress),
+    ("confirm-off", Event::ConfirmOff),
     ("crash", Event::Crash),
     ("crash-badly", Event::CrashBadly),
     ("freeze", Event::Freeze),
@@ -258,6 +274,7 @@ impl Event {
             | Event::Kill(node)
             | Event::Monitor(node)
             | Event::Demote(node)
+            | Event::StartAddress(node)
             | Event::Stop(node) => Some(node),
             _ => None,
         }

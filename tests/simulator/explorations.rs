@@ -62,6 +62,90 @@ fn explores_what_people_do_during_a_failover() {
     explore_after(&prologue, budget, 15_000);
 }
 
+const ONE_FAULT: Budget = Budget {
+    commits: 1,
+    faults: 1,
+    mishaps: 0,
+    orders: 0,
+    interruptions: 0,
+    epochs: 0,
+};
+
+/// `steps` follow on a serving pair, in which n2 has the virtual IP.
+fn explore_pair(steps: &str, budget: Budget, least_states: usize) {
+    let prologue = format!("setting dual-primary\ncluster 2\nserving\naddress n2\n{steps}");
+    explore_after(&prologue, budget, least_states);
+}
+
+#[test]
+fn explores_a_pair() {
+    explore_pair("", ONE_FAULT, 4_500);
+}
+
+#[test]
+fn explores_a_pair_with_a_backlog() {
+    let budget = Budget {
+        commits: 0,
+        ..ONE_FAULT
+    };
+    explore_pair("lag n1\nwrite n2 x\nlacks n1 x\n", budget, 1_500);
+}
+
+#[test]
+fn explores_a_pair_whose_virtual_ip_is_moved() {
+    let budget = Budget {
+        faults: 0,
+        orders: 1,
+        ..ONE_FAULT
+    };
+    explore_pair("lag n1\n", budget, 1_200);
+}
+
+#[test]
+fn explores_a_pair_with_a_second_fault_during_a_rejoin() {
+    let budget = Budget {
+        commits: 0,
+        ..ONE_FAULT
+    };
+    explore_pair(
+        "power-off n1\nrest\nwrite n2 x\npower-on n1\npacemaker\nlag n1\n",
+        budget,
+        1_800,
+    );
+}
+
+/// Only n2 has the last commit.
+#[test]
+fn explores_a_pair_that_boots_in_any_order() {
+    let budget = Budget { faults: 0, ..ONE_FAULT };
+    explore_pair("power-off n1\nrest\nwrite n2 x\npower-off n2\n", budget, 120);
+}
+
+/// Each node has a commit that the other lacks, and n2 still has its record.
+#[test]
+fn explores_a_pair_after_an_accepted_loss() {
+    let steps = "standby n1\nrest\nwrite n2 x\npower-off n2\nunstandby n1\nrest\naccept-loss\nrest\nwrite n1 y\n";
+    explore_pair(
+        steps,
+        Budget {
+            commits: 0,
+            ..ONE_FAULT
+        },
+        3_400,
+    );
+}
+
+/// Anything may happen between two calls of an action.
+#[test]
+fn explores_a_pair_whose_actions_are_interrupted() {
+    let budget = Budget {
+        faults: 0,
+        interruptions: 1,
+        ..ONE_FAULT
+    };
+    explore_pair("crash n1\n", budget, 17_000);
+}
+
 fn explore_after(prologue: &str, usual: Budget, least_states: usize) {
     let env = Env::from_process();
     let number = |name: &str, default: u8| env.get(name).and_then(|text| text.parse().ok()).unwrap_or(default);

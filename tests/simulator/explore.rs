@@ -258,7 +258,9 @@ impl Budget {
             | Event::Lag(_) => self.faults -= 1,
             Event::Kill(_) | Event::Mishap(..) | Event::Abort => self.mishaps -= 1,
             Event::ByHand(_, what) if what.heals() => {}
-            Event::Want(_) | Event::AcceptLoss | Event::SemiSyncOff(_) | Event::ByHand(..) => self.orders -= 1,
+            Event::Want(_) | Event::AcceptLoss | Event::MoveAddress(_) | Event::SemiSyncOff(_) | Event::ByHand(..) => {
+                self.orders -= 1
+            }
             Event::Receive(_)
             | Event::Apply(_)
             | Event::Acknowledge(..)
@@ -270,6 +272,9 @@ impl Budget {
             | Event::Proceed
             | Event::Demote(_)
             | Event::Stop(_)
+            | Event::StartAddress(_)
+            | Event::StopAddress(_)
+            | Event::ConfirmOff(_)
             | Event::Thaw(_)
             | Event::PowerOn(_)
             | Event::Heal(_)

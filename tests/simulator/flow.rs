@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::server::{Applier, Process, Receiver, Relayed, Transaction};
-use super::world::World;
+use super::server::{Applier, Gtid, Process, Receiver, Relayed, Transaction};
+use super::world::{Mode, World};
 
 impl World {
     /// A client commits. With semi-synchronous replication it is told OK once enough replicas have acknowledged: replication/facts.rs.
@@ -14,6 +14,9 @@ impl World {
             key,
         };
         self.written += 1;
+        if self.address.holder == Some(node) {
+            self.address.writes.insert(key);
+        }
         self.append(node, transaction);
         if self.machines[node].server.semi_sync.is_some() {
             self.server(node).waiting += 1;
@@ -39,8 +42,16 @@ impl World {
     }
 
     fn tell(&mut self, node: usize, key: char) {
-        let epoch = self.machines[node].record.last_opened();
-        self.acknowledged.push((key, epoch));
+        let machine = &self.machines[node];
+        let epoch = match self.settings.mode {
+            Mode::SinglePrimary => machine.record.last_opened(),
+            Mode::DualPrimary => machine.configuration.accepted_loss.unwrap_or_default(),
+        };
+        // The applier's commits wait too, but have no client.
+        let is_own = |logged: &Transaction| logged.key == key && logged.gtid.server == machine.server.id;
+        if machine.server.binlog.iter().any(is_own) {
+            self.acknowledged.push((key, epoch));
+        }
     }
 
     /// Servers that are connected to this one as replicas.
@@ -80,26 +91,26 @@ impl World {
 
     /// The next transaction is in the relay log, and acknowledged if this connection does so. One of its own a server
     /// skips: replication/facts.rs; unless this connection acknowledges: on_mariadb/facts.rs.
+    /// Each of two primaries gets its own back, and skips and acknowledges them.
     pub(super) fn receive(&mut self, node: usize) {
+        let is_dual_primary = self.is_dual_primary();
         let server = self.server(node);
         let own = server.id;
         let Some(link) = &mut server.link else { return };
         let transaction = link.sent.remove(0);
-        let skipped = transaction.gtid.server == own && !link.acknowledges;
-        link.received = Some(transaction.gtid);
+        let skipped = transaction.gtid.server == own && (!link.acknowledges || is_dual_primary);
+        link.received.advance(transaction.gtid);
         link.relay.push(Relayed { transaction, skipped });
         // The way back is gone with the other end.
         let acknowledges = link.acknowledges && link.receiver == Receiver::Connected;
         let source = link.source;
-        if skipped {
-            return;
-        }
-        let machine = self.machine(node);
-        machine.received.insert(transaction.key);
         if acknowledges {
-            machine.acks.insert(source, transaction);
+            self.machine(node).acks.insert(source, transaction);
         }
-        self.pay(node);
+        if !skipped {
+            self.machine(node).received.insert(transaction.key);
+            self.pay(node);
+        }
     }
 
     pub(super) fn can_acknowledge(&self, node: usize, source: usize) -> bool {
@@ -141,24 +152,28 @@ impl World {
     pub(super) fn can_apply(&self, node: usize) -> bool {
         let server = &self.machines[node].server;
         let link = server.link.as_ref().filter(|_| server.process == Process::Running);
-        // A replica that waits for acknowledgements itself applies nothing: replication/facts.rs.
-        link.is_some_and(|link| link.applier == Applier::Running && !link.relay.is_empty())
-            && server.semi_sync.is_none()
+        let is_free = match self.settings.mode {
+            // A replica that waits for acknowledgements itself applies nothing: replication/facts.rs.
+            Mode::SinglePrimary => server.semi_sync.is_none(),
+            Mode::DualPrimary => !server.lags,
+        };
+        is_free && link.is_some_and(|link| link.applier == Applier::Running && !link.relay.is_empty())
     }
 
     /// The applier executes the next transaction. It stops at one that is out of order: on_mariadb/facts.rs.
     pub(super) fn apply(&mut self, node: usize) {
         let server = self.server(node);
-        let last = server.binlog.last().map_or(0, |last| last.gtid.sequence);
+        let logged = server.logged();
         let Some(link) = &mut server.link else { return };
         let next = link.relay[0];
-        if !next.skipped && next.transaction.gtid.sequence <= last {
+        if !next.skipped && next.transaction.gtid.sequence <= logged.sequence(next.transaction.gtid.domain) {
             link.applier = Applier::Failed;
             return;
         }
         link.relay.remove(0);
-        server.applied = Some(next.transaction.gtid);
+        server.applied.advance(next.transaction.gtid);
         if !next.skipped {
+            server.waiting += usize::from(server.semi_sync.is_some());
             self.append(node, next.transaction);
         }
     }
@@ -180,12 +195,10 @@ impl World {
             return;
         };
         let theirs = &self.machines[link.source].server.binlog;
-        let from = match link.received {
-            None => Some(0),
-            Some(_) if theirs.is_empty() => Some(0),
-            Some(gtid) => theirs.iter().position(|logged| logged.gtid == gtid).map(|at| at + 1),
-        };
-        let sent = from.map(|from| theirs[from..].to_vec());
+        let is_known = |gtid: &Gtid| theirs.is_empty() || theirs.iter().any(|logged| logged.gtid == *gtid);
+        let is_new = |logged: &&Transaction| logged.gtid.sequence > link.received.sequence(logged.gtid.domain);
+        let is_accepted = link.received.0.iter().flatten().all(is_known);
+        let sent = is_accepted.then(|| theirs.iter().filter(is_new).copied().collect());
         let source = link.source;
         let server = self.server(node);
         let switch = server.replica_enabled;
@@ -299,6 +312,8 @@ impl World {
     /// What takes no time compared with everything else is done: connections are made and lost, what was received is
     /// executed unless the applier lags, what was published is heard.
     pub(super) fn settle(&mut self, eager: bool) {
+        self.deliver_start_notifications();
+        while eager && self.is_dual_primary() && self.complete_round_trip() {}
         for node in self.nodes().filter(|_| eager) {
             while self.can_apply(node) && !self.machines[node].server.lags {
                 self.apply(node);

@@ -7,6 +7,9 @@ use crate::mysql::state::{ReportedPosition, Role};
 
 /// What is not as it must be, in words.
 pub(super) fn broken(world: &World) -> Vec<String> {
+    if world.is_dual_primary() {
+        return super::pair_invariants::broken(world);
+    }
     [two_primaries(world), lost(world), false_list(world), diverged(world)]
         .into_iter()
         .flatten()

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::canon::timeless;
 use super::database::FakeDatabase;
 use super::reply::{Fault, Looked, Outcome, Told};
-use super::server::{Process, gtid};
+use super::server::{Process, tips};
 use super::stage::{Kind, Stage};
 use super::words;
 use super::world::{World, node_named};
@@ -215,7 +215,7 @@ impl LocalServer for FakeNode {
             |_, _| resume.is_none(),
             |world, node| {
                 if let Some(position) = resume {
-                    world.server(node).applied = gtid(position);
+                    world.server(node).applied = tips(position);
                 }
                 Ok(())
             },
@@ -267,6 +267,9 @@ impl Store for FakeNode {
     /// Monitors are as far apart as an exploration wants them: where too few replicas are connected, commits may always have
     /// waited for too long; else an acknowledgement is on its way, or lost. Appliers work.
     fn unchanged_for(&self, what: &str, so: &str) -> Result<Duration> {
+        if what == "blocks-peer" {
+            return self.blocks_peer_for(so == "true");
+        }
         if what != "waiting" || so.is_empty() {
             return Ok(Duration::ZERO);
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::server::{Applier, Fake, Gtid, Link, Receiver, entry};
+use super::server::{Applier, Fake, Link, Receiver, Tips, entry};
 use super::world::NAMES;
 use crate::mysql::gtid::mariadb::{self, GtidList};
 use crate::mysql::gtid::{GtidState, Position};
@@ -12,8 +12,7 @@ use crate::mysql::state::{self, Disk, RelayLog, SemiSync, Thread, ThreadError};
 impl Fake {
     /// What `Database::observe` reads. The counts of replicas are the world's.
     pub(super) fn observe(&self, replicas: &[bool], most: usize) -> state::Server {
-        let list = |gtid: Option<Gtid>| gtid.map(entry).into_iter().collect::<GtidList>();
-        let last = self.binlog.last().map(|last| last.gtid);
+        let list = |tips: Tips| tips.0.into_iter().flatten().map(entry).collect::<GtidList>();
         state::Server {
             version: String::new(),
             server_id: self.id,
@@ -28,11 +27,11 @@ impl Fake {
             skips_own_transactions: false,
             outdated: None,
             binlog_base: String::new(),
-            binlog_position: list(last).into(),
+            binlog_position: list(self.logged()).into(),
             gtids: GtidState::from(mariadb::GtidState {
                 history: self.binlog.iter().map(|transaction| entry(transaction.gtid)).collect(),
                 applied: list(self.applied),
-                received: list(self.link.as_ref().and_then(|link| link.received)),
+                received: list(self.link.as_ref().map(|link| link.received).unwrap_or_default()),
             }),
             purged: Position::default(),
             keeps_relay_log: false,

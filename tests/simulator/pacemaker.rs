@@ -82,7 +82,10 @@ impl World {
         if self.is_busy() || self.quorate().is_empty() {
             return Next::Nothing;
         }
-        if self.plan.as_ref().is_none_or(|plan| plan.aborted) {
+        // Pacemaker completes the notifications after an action even then. Only two primaries may rely on that.
+        let notifies = |plan: &Plan| matches!(plan.steps[0], Step::Run(_, Operation::Notify("post", _)));
+        let is_over = |plan: &Plan| plan.aborted && !(self.is_dual_primary() && notifies(plan));
+        if self.plan.as_ref().is_none_or(is_over) {
             self.plan = self.compute();
         }
         let Some(mut plan) = self.plan.take() else {
@@ -182,6 +185,10 @@ impl World {
         machine.has_met = false;
         machine.action = None;
         machine.attributes = Attributes::default();
+        machine.pair.blocks_peer = false;
+        if self.address.holder == Some(node) {
+            self.stop_address();
+        }
     }
 
     /// The membership changed: a node that is not seen any more has to be fenced, and what was planned is void.
@@ -249,10 +256,17 @@ impl World {
         if !self.quorate().contains(&node) {
             return;
         }
-        let instance = &mut self.machine(node).instance;
         let well = matches!(ended.code, OcfCode::Success);
+        if ended.order.operation == Operation::StartAddress {
+            self.address.holder = well.then_some(node);
+            return;
+        }
+        if ended.order.operation == Operation::Start {
+            self.machine(node).pair.is_unannounced = self.is_dual_primary();
+        }
+        let instance = &mut self.machine(node).instance;
         let expected = match (ended.order.operation, instance.role) {
-            (Operation::Notify(..), _) | (Operation::Monitor, Role::Stopped) => true,
+            (Operation::Notify(..) | Operation::StartAddress, _) | (Operation::Monitor, Role::Stopped) => true,
             (Operation::Monitor, Role::Unpromoted) => well,
             (Operation::Monitor, Role::Promoted) => ended.code == OcfCode::RunningPromoted,
             (Operation::Start | Operation::Stop | Operation::Promote | Operation::Demote, _) => well,
@@ -269,7 +283,7 @@ impl World {
             }
             // Whatever it left running ends with the node's power.
             (Operation::Stop, false) => instance.member = Member::Lost,
-            (Operation::Monitor | Operation::Notify(..), true) => {}
+            (Operation::Monitor | Operation::Notify(..) | Operation::StartAddress, true) => {}
             (Operation::Promote, false) => {
                 instance.role = Role::Promoted;
                 instance.must_demote = true;

@@ -1,6 +1,6 @@
 //! What may happen next in an exploration.
 
-use super::by_hand::BY_HAND;
+use super::by_hand::{BY_HAND, ByHand};
 use super::event::Event;
 use super::explore::{Faults, State};
 use super::pacemaker::{Member, Role};
@@ -31,7 +31,24 @@ impl State {
         if self.left.mishaps > 0 && world.plan.as_ref().is_some_and(|plan| !plan.aborted) {
             events.push(Event::Abort);
         }
-        self.add_orders(&mut events);
+        if world.is_dual_primary() {
+            events.extend(world.must_stop_address().map(Event::StopAddress));
+            events.extend(
+                world
+                    .nodes()
+                    .filter(|node| world.may_start_address(*node))
+                    .map(Event::StartAddress),
+            );
+            events.extend(
+                world
+                    .nodes()
+                    .filter(|node| world.may_confirm_off(*node))
+                    .map(Event::ConfirmOff),
+            );
+            self.add_orders_for_pair(&mut events);
+        } else {
+            self.add_orders(&mut events);
+        }
         events
     }
 
@@ -111,7 +128,8 @@ impl State {
             }
         };
         add(faults.crashes && up, Event::Crash(node));
-        let own = machine.server.binlog.last().is_some() && !machine.server.read_only;
+        // Two primaries never truncate their binary logs.
+        let own = !machine.server.binlog.is_empty() && !machine.server.read_only && !self.world.is_dual_primary();
         add(faults.crashes && up && own, Event::CrashBadly(node));
         add(faults.power && machine.powered, Event::PowerOff(node));
         let member = machine.powered && machine.isolation == Isolation::None;
@@ -125,6 +143,22 @@ impl State {
                 faults.links && !self.world.cut.contains(&(node, other)),
                 Event::Cut(node, other),
             );
+        }
+    }
+
+    fn add_orders_for_pair(&self, events: &mut Vec<Event>) {
+        let (world, may_order) = (&self.world, self.left.orders > 0);
+        for node in world.nodes() {
+            for what in [ByHand::Standby, ByHand::Unstandby] {
+                if (may_order || what.heals()) && world.can_be_done_by_hand(node, what) {
+                    events.push(Event::ByHand(node, what));
+                }
+            }
+        }
+        if may_order {
+            let holder = world.address.holder.filter(|node| world.quorate().contains(node));
+            events.extend(holder.map(Event::MoveAddress));
+            events.extend(world.waiting_for_consent().map(|_| Event::AcceptLoss));
         }
     }
 

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use super::world::NAMES;
 use crate::cluster::Running;
 use crate::error::Error;
+use crate::mysql::node::PeerNode;
 use crate::mysql::state::{AckerStatus, Epoch, PositionReport, Record, Server};
 
 /// Why a call did not do what it should.
@@ -95,4 +96,5 @@ told! {
     AckerStatus(BTreeMap<String, AckerStatus>),
     Running(Option<Running>),
     Number(Option<u64>),
+    Peer(PeerNode),
 }

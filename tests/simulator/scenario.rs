@@ -22,7 +22,7 @@ use super::invariants;
 use super::pacemaker::Next;
 use super::server::{Applier, Process, Receiver};
 use super::stage::Reach;
-use super::world::{NAMES, Settings, World, names, node_named};
+use super::world::{Mode, NAMES, Settings, World, names, node_named};
 use crate::mysql::state::Epoch;
 
 /// No story needs more steps of one kind to come to rest.
@@ -144,6 +144,7 @@ impl Story {
         match words[1..] {
             ["loss", "never"] => settings.loss = "never",
             ["loss", "bounded"] => settings.loss = "bounded",
+            ["dual-primary"] => settings.mode = Mode::DualPrimary,
             ["eager"] => self.eager = true,
             ["acknowledgements", most] => settings.most = most.parse().map_err(|_| "not a number")?,
             _ => return Err("no such setting".to_owned()),
@@ -205,6 +206,7 @@ impl Story {
 
     pub(super) fn monitor(&mut self, node: usize) {
         self.finish_actions();
+        self.world.deliver_start_notifications();
         if self.world.is_monitored(node) {
             self.run(node, &Order::monitor());
             self.settle();
@@ -225,9 +227,20 @@ impl Story {
         for _ in 0..ENOUGH {
             self.settle();
             match self.world.proceed() {
-                Next::Nothing => return,
+                Next::Nothing => return self.place_address(),
                 Next::Fenced(node) => self.trace.push(format!("{} is fenced", NAMES[node])),
                 Next::Begin(node, order) => self.run(node, &order),
+            }
+        }
+    }
+
+    fn place_address(&mut self) {
+        if self.world.must_stop_address().is_some() {
+            self.world.stop_address();
+        }
+        for node in self.world.nodes() {
+            if self.world.may_start_address(node) {
+                self.run(node, &Order::of(Operation::StartAddress));
             }
         }
     }
@@ -256,6 +269,7 @@ impl Story {
         let world = &self.world;
         match words[0] {
             "primary" | "no-primary" => same("writable", names(world.writable()), names(nodes)),
+            "address" | "no-address" => same("virtual IP", names(world.address.holder), names(nodes)),
             "has" | "lacks" => {
                 let server = &world.machines[node()?].server;
                 let wrong: String = keys().filter(|key| server.has(*key) != (words[0] == "has")).collect();

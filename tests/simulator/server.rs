@@ -10,11 +10,34 @@ use std::collections::BTreeMap;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::gtid::{Position, mariadb};
 
-/// `0-server-sequence`.
+/// `domain-server-sequence`. A single primary has one domain, and each of two primaries its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct Gtid {
+    pub(super) domain: usize,
     pub(super) server: u32,
     pub(super) sequence: u64,
+}
+
+/// A position: the last GTID of each domain.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub(super) struct Tips(pub(super) [Option<Gtid>; 2]);
+
+impl Tips {
+    pub(super) fn advance(&mut self, gtid: Gtid) {
+        self.0[gtid.domain] = Some(gtid);
+    }
+
+    pub(super) fn sequence(self, domain: usize) -> u64 {
+        self.0[domain].map_or(0, |gtid| gtid.sequence)
+    }
+}
+
+impl FromIterator<Gtid> for Tips {
+    fn from_iter<I: IntoIterator<Item = Gtid>>(gtids: I) -> Tips {
+        let mut tips = Tips::default();
+        gtids.into_iter().for_each(|gtid| tips.advance(gtid));
+        tips
+    }
 }
 
 /// A transaction: `key` is what it wrote. Two transactions may have one GTID, where a server gave it out again after it
@@ -65,7 +88,7 @@ pub(super) struct Link {
     pub(super) receiver: Receiver,
     pub(super) applier: Applier,
     /// Gtid_IO_Pos.
-    pub(super) received: Option<Gtid>,
+    pub(super) received: Tips,
     pub(super) relay: Vec<Relayed>,
     /// On the way from the source.
     pub(super) sent: Vec<Transaction>,
@@ -77,6 +100,7 @@ pub(super) struct Link {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Fake {
     pub(super) id: u32,
+    pub(super) domain: usize,
     /// The number of its data: another after a restore.
     pub(super) data: u64,
     pub(super) process: Process,
@@ -96,7 +120,7 @@ pub(super) struct Fake {
     /// on_mariadb/recovery.rs, on_mariadb/facts.rs.
     pub(super) unconfirmed: usize,
     /// gtid_slave_pos.
-    pub(super) applied: Option<Gtid>,
+    pub(super) applied: Tips,
     pub(super) link: Option<Link>,
     /// Counts how often the relay log was deleted, or became useless.
     pub(super) relay_log: u64,
@@ -105,8 +129,9 @@ pub(super) struct Fake {
 }
 
 impl Fake {
-    pub(super) fn new(node: usize) -> Fake {
+    pub(super) fn new(node: usize, domain: usize) -> Fake {
         Fake {
+            domain,
             id: u32::try_from(node + 1).unwrap(),
             data: 1,
             process: Process::Absent,
@@ -118,7 +143,7 @@ impl Fake {
             unacknowledged: 0,
             acknowledged: BTreeMap::new(),
             unconfirmed: 0,
-            applied: None,
+            applied: Tips::default(),
             link: None,
             relay_log: 0,
             lags: false,
@@ -171,12 +196,23 @@ impl Fake {
 
     /// The GTID that the next commit gets: after a truncation one that was given out before: on_mariadb/facts.rs.
     pub(super) fn next_gtid(&self) -> Gtid {
-        let last = self.binlog.last().map_or(0, |last| last.gtid.sequence);
-        let applied = self.applied.map_or(0, |applied| applied.sequence);
+        let (last, applied) = (self.logged().sequence(self.domain), self.applied.sequence(self.domain));
         Gtid {
+            domain: self.domain,
             server: self.id,
             sequence: last.max(applied) + 1,
         }
+    }
+
+    /// gtid_binlog_pos.
+    pub(super) fn logged(&self) -> Tips {
+        self.binlog.iter().map(|transaction| transaction.gtid).collect()
+    }
+
+    /// The last transactions of other servers in the binary log.
+    pub(super) fn replicated(&self) -> Tips {
+        let gtids = self.binlog.iter().map(|transaction| transaction.gtid);
+        gtids.filter(|gtid| gtid.server != self.id).collect()
     }
 
     /// The process ends without warning. Commits that waited are told nothing: on_mariadb/recovery.rs.
@@ -212,7 +248,7 @@ impl Fake {
             // It is still on disk; but no start of replication leaves it there: on_mariadb/relay_log.rs.
             link.relay.clear();
             link.sent.clear();
-            link.received = None;
+            link.received = Tips::default();
             link.acknowledges = false;
         }
         self.relay_log += 1;
@@ -225,16 +261,8 @@ impl Fake {
             let kept = self.binlog.len() - self.unconfirmed;
             let lost = self.binlog.split_off(kept);
             // The position of what was applied is written in the same transaction.
-            if self
-                .applied
-                .is_some_and(|applied| lost.iter().any(|gone| gone.gtid == applied))
-            {
-                let replicated = self
-                    .binlog
-                    .iter()
-                    .rev()
-                    .find(|transaction| transaction.gtid.server != self.id);
-                self.applied = replicated.map(|transaction| transaction.gtid);
+            if lost.iter().any(|gone| self.applied.0.contains(&Some(gone.gtid))) {
+                self.applied = self.replicated();
             }
         }
         self.unconfirmed = 0;
@@ -293,7 +321,7 @@ impl Fake {
     pub(super) fn reset_replication(&mut self) {
         if let Some(link) = &mut self.link {
             link.relay.clear();
-            link.received = None;
+            link.received = Tips::default();
             self.relay_log += 1;
         }
     }
@@ -313,7 +341,7 @@ impl Fake {
             source,
             receiver: Receiver::Stopped,
             applier: Applier::Stopped,
-            received: None,
+            received: Tips::default(),
             relay: Vec::new(),
             sent: Vec::new(),
             acknowledges: false,
@@ -323,19 +351,22 @@ impl Fake {
 
 pub(super) fn entry(gtid: Gtid) -> mariadb::Gtid {
     mariadb::Gtid {
-        domain: 0,
+        domain: u32::try_from(gtid.domain).unwrap(),
         server: gtid.server,
         sequence: gtid.sequence,
     }
 }
 
+pub(super) fn tips(position: &Position) -> Tips {
+    let gtid = |entry: mariadb::Gtid| Gtid {
+        domain: entry.domain as usize,
+        server: entry.server,
+        sequence: entry.sequence,
+    };
+    position.list.iter().map(gtid).collect()
+}
+
 /// The GTID in a position of one domain.
 pub(super) fn gtid(position: &Position) -> Option<Gtid> {
-    let text = position.to_string();
-    let (_, rest) = text.split_once('-')?;
-    let (server, sequence) = rest.split_once('-')?;
-    Some(Gtid {
-        server: server.parse().ok()?,
-        sequence: sequence.parse().ok()?,
-    })
+    tips(position).0[0]
 }

@@ -145,7 +145,12 @@ impl Stage {
 
     /// Lets time pass. Where the action can be interrupted, that was done before. Else the world moves; where it has
     /// stopped to move, the wait is in vain.
+    ///
+    /// A node of a pair only waits for a short time, and looks again in its next action. So there, every wait is in vain.
     pub(super) fn pause(&self) -> Result<()> {
+        if self.world.borrow().is_dual_primary() {
+            return Err(Fault::Timeout.error(self.node));
+        }
         self.call(
             "pause",
             |_| Kind::Pause,

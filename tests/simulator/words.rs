@@ -21,6 +21,11 @@ pub(super) fn waits_for(acknowledgements: usize) -> String {
     format!("waits for {acknowledgements}")
 }
 
+pub(super) fn has_all_commits(record: Option<u64>) -> String {
+    let verb = if record.is_some() { "records" } else { "forgets" };
+    format!("{verb} that it has all commits")
+}
+
 pub(super) fn scores(score: Option<u32>) -> String {
     score.map_or("withdraws its score".to_owned(), |score| format!("scores {score}"))
 }

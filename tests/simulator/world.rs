@@ -7,14 +7,22 @@ use std::rc::Rc;
 
 use super::action::Action;
 use super::pacemaker::{Instance, Plan};
+use super::pair::{Address, PairState};
 use super::server::{Fake, Process, Transaction};
 use crate::mysql::state::{AckerStatus, Epoch, PositionReport, Record};
 
 pub(super) const NAMES: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Mode {
+    SinglePrimary,
+    DualPrimary,
+}
+
 /// What does not change while a world lasts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Settings {
+    pub(super) mode: Mode,
     /// The parameter `loss`.
     pub(super) loss: &'static str,
     /// For how many acknowledgements a server can be made to wait.
@@ -23,7 +31,11 @@ pub(super) struct Settings {
 
 impl Default for Settings {
     fn default() -> Settings {
-        Settings { loss: "never", most: 1 }
+        Settings {
+            mode: Mode::SinglePrimary,
+            loss: "never",
+            most: 1,
+        }
     }
 }
 
@@ -37,10 +49,12 @@ pub(super) struct World {
     pub(super) plan: Option<Plan>,
     /// The node to which the operator wants the primary to move.
     pub(super) wanted: Option<usize>,
-    /// Transactions whose clients were told OK, with the epoch of the server that said so.
+    /// Transactions whose clients were told OK, with the epoch of the server that said so. For two primaries, the number of
+    /// accepted losses stands for the epoch.
     pub(super) acknowledged: Vec<(char, u64)>,
     /// How many transactions were ever written.
     pub(super) written: u8,
+    pub(super) address: Address,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -68,6 +82,7 @@ pub(super) struct Machine {
     /// What its source had when it connected again after its server ended; nobody knows what it had received before, so
     /// it is certain to have all of that again only once it has received this. None: it never lost anything.
     pub(super) owes: Option<BTreeSet<char>>,
+    pub(super) pair: PairState,
 }
 
 /// From what a node is cut off, with its power on.
@@ -85,6 +100,7 @@ pub(super) enum Isolation {
 pub(super) struct Configuration {
     pub(super) changes: u32,
     pub(super) epoch: Option<Rc<Epoch>>,
+    /// The epoch whose loss is accepted; for two primaries, how many losses were.
     pub(super) accepted_loss: Option<u64>,
 }
 
@@ -92,6 +108,9 @@ pub(super) struct Configuration {
 pub(super) struct Attributes {
     pub(super) score: Option<u32>,
     pub(super) readable: bool,
+    pub(super) writable: bool,
+    pub(super) stopping: bool,
+    pub(super) is_last_holder: bool,
     pub(super) position: Option<Rc<PositionReport>>,
     /// Whether it was certain then what this node had.
     pub(super) reported_complete: bool,
@@ -108,7 +127,7 @@ impl World {
                 powered: false,
                 has_met: false,
                 isolation: Isolation::None,
-                server: Fake::new(node),
+                server: Fake::new(node, if settings.mode == Mode::DualPrimary { node } else { 0 }),
                 account_locked: false,
                 record: Rc::default(),
                 configuration: Rc::default(),
@@ -118,6 +137,7 @@ impl World {
                 acks: BTreeMap::new(),
                 received: BTreeSet::new(),
                 owes: None,
+                pair: PairState::default(),
             })
         };
         World {
@@ -128,11 +148,16 @@ impl World {
             wanted: None,
             acknowledged: Vec::new(),
             written: 0,
+            address: Address::default(),
         }
     }
 
     pub(super) fn nodes(&self) -> std::ops::Range<usize> {
         0..self.machines.len()
+    }
+
+    pub(super) fn is_dual_primary(&self) -> bool {
+        self.settings.mode == Mode::DualPrimary
     }
 
     pub(super) fn machine(&mut self, node: usize) -> &mut Machine {
@@ -147,12 +172,7 @@ impl World {
     pub(super) fn restore(&mut self, node: usize, transactions: usize) {
         let server = self.server(node);
         server.binlog.truncate(transactions);
-        let mut replicated = server
-            .binlog
-            .iter()
-            .rev()
-            .filter(|transaction| transaction.gtid.server != server.id);
-        server.applied = replicated.next().map(|transaction| transaction.gtid);
+        server.applied = server.replicated();
         server.unconfirmed = 0;
         server.link = None;
         server.data += 1;
