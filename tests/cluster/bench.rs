@@ -27,9 +27,9 @@ const TARGETS: [(&str, u8, u64); 16] = [
     ("only-replica-frozen", 2, 3_000),
     ("replication-port-blocked", 2, 3_000),
     ("nodes-stalled", 2, 8_000),
-    // With three nodes, commits also wait until a replica has changed its source.
+    // Commits also wait until the other replica has changed its source.
     (CRASH, 3, 1_500),
-    ("switchover-drained", 3, 2_000),
+    ("switchover-drained", 3, 1_500),
     ("power-off", 3, 11_000),
     ("primary-cut", 3, 11_000),
     ("primary-keeps-only-corosync", 3, 11_000),
@@ -89,11 +89,12 @@ fn measure(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
         all_hold &= judge(screen, &format!("{}: pause", scenario.name), gaps, bound);
         for (index, timed) in reports[0].timed.iter().enumerate() {
             let times = reports.iter().map(|report| report.timed[index].took).collect();
-            let bound = match options.timing {
-                Timing::Default => bound,
-                Timing::Fast => timed.bound,
-            };
-            all_hold &= judge(screen, &format!("{}: {}", scenario.name, timed.what), times, bound);
+            all_hold &= judge(
+                screen,
+                &format!("{}: {}", scenario.name, timed.what),
+                times,
+                timed.bound,
+            );
         }
     }
     Ok(all_hold)
