@@ -20,7 +20,7 @@ pub(crate) fn seeded() -> ProptestConfig {
     }
 }
 
-fn members(count: u8) -> Vec<Member> {
+pub(crate) fn members(count: u8) -> Vec<Member> {
     let member = |id: u8| Member {
         id: id.into(),
         name: format!("n{id}"),

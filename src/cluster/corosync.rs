@@ -244,16 +244,7 @@ impl CorosyncConf {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn members(count: u8) -> Vec<Member> {
-        let member = |id: u8| Member {
-            id: id.into(),
-            name: format!("n{id}"),
-            address: [192, 0, 2, id].into(),
-            second_address: None,
-        };
-        (1..=count).map(member).collect()
-    }
+    use crate::parser_tests::members;
 
     fn with_members(text: &str, count: u8) -> Result<String> {
         Ok(CorosyncConf::parse(text).with_members(&members(count), 1000)?.text())
