@@ -17,13 +17,13 @@ pub(crate) enum Error {
     NotInstalled { what: String, hint: String },
     #[error("no permission for {what}: {hint}")]
     NoPermission { what: String, hint: String },
-    #[error("{doing}: {path}: {source}")]
+    #[error("{doing}: {path}: {}", plain(.source))]
     File {
         doing: &'static str,
         path: PathBuf,
         source: std::io::Error,
     },
-    #[error("{doing}: {source}")]
+    #[error("{doing}: {}", plain(.source))]
     Os { doing: String, source: std::io::Error },
     #[error("`{command}` {outcome}")]
     Command { command: String, outcome: String },
@@ -98,6 +98,14 @@ impl Error {
             value: value.to_owned(),
             allowed: allowed.into(),
         }
+    }
+}
+
+/// The system's description without its error number.
+fn plain(error: &std::io::Error) -> String {
+    match error.raw_os_error() {
+        Some(number) => nix::errno::Errno::from_raw(number).desc().to_owned(),
+        None => error.to_string(),
     }
 }
 

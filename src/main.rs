@@ -13,6 +13,7 @@ mod applet;
 mod cli;
 mod cloud;
 mod cluster;
+mod code;
 mod context;
 mod error;
 mod fence;

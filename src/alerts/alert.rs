@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::code::Code;
 use crate::error::seconds;
 use crate::health::problems::ProblemKind;
 use crate::health::{Health, promotions};
@@ -28,6 +29,10 @@ pub(crate) struct Alert {
     /// The kind of the problem, as in `baton status`; null for other events.
     #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub(crate) kind: Option<ProblemKind>,
+    /// The [codes](troubleshooting.md#by-code) of the problems that it reports, or that have ended.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(with = "Vec<String>"))]
+    pub(crate) codes: Vec<Code>,
     /// One line for people; the wording may change.
     pub(crate) title: String,
     /// Paragraphs for people; the wording may change.
@@ -79,6 +84,7 @@ impl Alert {
             nodes,
             node: None,
             kind: None,
+            codes: Vec::new(),
             title,
             details: Vec::new(),
             next: Vec::new(),
@@ -132,6 +138,7 @@ pub(super) fn problem_title(kind: ProblemKind, node: Option<&str>) -> String {
         ProblemKind::Hook => "Hook failed",
         ProblemKind::Maintenance => "Still in standby or maintenance mode",
         ProblemKind::Conflict => "Write conflict",
+        ProblemKind::DataDiffers => "Data differs between the nodes",
         ProblemKind::Other => "Cluster degraded",
     };
     node.map_or(what.to_owned(), |node| format!("{what}: {node}"))

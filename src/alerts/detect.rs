@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::alert::{Alert, Event, problem_title, promotion_details, promotion_title};
 use super::ledger::{Ledger, OpenProblem, Topic};
+use crate::code::Code;
 use crate::health::Health;
 use crate::health::problems::{Problem, ProblemKind};
 use crate::health::service::Service;
@@ -70,9 +71,13 @@ impl Detector {
             let open = ledger.open.iter().position(|open| open.topic == *topic);
             match (open, present.get(topic)) {
                 (None, Some(problems)) if level.duration >= threshold(topic, delay) => {
-                    alerts.push(beginning(snapshot, topic, problems));
-                    let (topic, since) = (topic.clone(), level.first_seen);
-                    ledger.open.push(OpenProblem { topic, since });
+                    let alert = beginning(snapshot, topic, problems);
+                    ledger.open.push(OpenProblem {
+                        topic: topic.clone(),
+                        since: level.first_seen,
+                        codes: alert.codes.clone(),
+                    });
+                    alerts.push(alert);
                 }
                 (Some(index), None) if level.duration.is_zero() && can_have_ended(topic, snapshot) => {
                     alerts.push(end(snapshot, &ledger.open.remove(index), level.last_seen));
@@ -196,9 +201,17 @@ fn beginning(snapshot: &Snapshot, topic: &Topic, problems: &[&Problem]) -> Alert
         ProblemKind::NoPrimary => Health::Critical,
         _ => Health::Degraded,
     };
+    match topic.kind {
+        ProblemKind::NoPrimary => alert.codes.push(Code::NoPrimary),
+        ProblemKind::FailoverUnsafe => alert.codes.push(Code::FailoverUnsafe),
+        _ => {}
+    }
     // First, because a problem's text may end with a colon that introduces its command.
     alert.details.push(verdict(snapshot));
     for problem in problems {
+        if !alert.codes.contains(&problem.code) {
+            alert.codes.push(problem.code);
+        }
         let place = problem
             .node
             .as_ref()
@@ -226,6 +239,7 @@ fn end(snapshot: &Snapshot, open: &OpenProblem, last_seen: i64) -> Alert {
     Alert {
         kind: Some(open.topic.kind),
         node: open.topic.node.clone(),
+        codes: open.codes.clone(),
         details: vec![format!("The problem lasted about {lasted}."), verdict(snapshot)],
         ..alert(snapshot, Event::Resolved, format!("Resolved: {}", open.title()))
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::alert::Alert;
+use crate::code::Code;
 use crate::health::problems::ProblemKind;
 
 /// How long delivery is retried.
@@ -40,6 +41,8 @@ pub(crate) struct OpenProblem {
     pub(super) topic: Topic,
     /// Seconds since 1970.
     pub(super) since: i64,
+    #[serde(default)]
+    pub(super) codes: Vec<Code>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

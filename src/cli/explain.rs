@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
@@ -24,6 +25,9 @@ pub(super) struct Explanation {
     role: Role,
     /// The explanation for people; the wording may change.
     sentences: Vec<String>,
+    /// The [codes](troubleshooting.md#by-code) of the node's problems.
+    #[cfg_attr(test, schemars(with = "Vec<String>"))]
+    codes: Vec<Code>,
     /// Suggested commands, best first.
     next: Vec<String>,
 }
@@ -62,7 +66,7 @@ fn explain(overview: &Overview, summary: &Summary, row: &Row) -> Explanation {
     let mut sentences = vec![describe(row)];
     let mut next = Vec::new();
     for problem in summary.problems_of(node) {
-        sentences.push(format!("Problem: {}", with_full_stop(&problem.problem)));
+        sentences.push(format!("Problem ({}): {}", problem.code, with_full_stop(&problem.problem)));
         sentences.extend(problem.rows.iter().cloned());
         next.extend(
             problem
@@ -79,7 +83,7 @@ fn explain(overview: &Overview, summary: &Summary, row: &Row) -> Explanation {
     if let Some(candidate) = summary.candidates.iter().find(|candidate| candidate.node == node) {
         let when = primary.map_or(String::new(), |primary| format!("If {primary} were lost now, "));
         match &candidate.obstacle {
-            Some(reason) if sentences.iter().any(|said| said.contains(reason)) => {
+            Some(_) if candidate.is_reported => {
                 sentences.push(format!("{when}{node} could not be promoted."));
             }
             Some(reason) => sentences.push(format!("{when}{node} could not be promoted: {reason}.")),
@@ -102,6 +106,7 @@ fn explain(overview: &Overview, summary: &Summary, row: &Row) -> Explanation {
         node: row.node.clone(),
         role: row.role,
         sentences,
+        codes: summary.problems_of(node).map(|problem| problem.code).collect(),
         next,
     }
 }

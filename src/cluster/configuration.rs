@@ -222,11 +222,14 @@ impl Configuration {
         self.section("constraints").map_or(&[], |section| &section.children)
     }
 
+    pub(super) fn node_state(&self, node: &str) -> Option<&Element> {
+        let mut states = self.0.all("node_state").into_iter();
+        states.find(|state| state.text("uname") == node)
+    }
+
     /// The attributes of a node that vanish when it leaves the cluster, for example promotion scores.
     pub(crate) fn transient(&self, node: &str, name: &str) -> Option<&str> {
-        let states = self.0.all("node_state").into_iter();
-        let state = states.into_iter().find(|state| state.text("uname") == node)?;
-        let attributes = state.child("transient_attributes")?.all("nvpair").into_iter();
+        let attributes = self.node_state(node)?.child("transient_attributes")?.all("nvpair").into_iter();
         attributes
             .into_iter()
             .find(|pair| pair.text("name") == name)?

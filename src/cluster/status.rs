@@ -7,6 +7,7 @@ use quick_xml::escape::unescape;
 use super::xml::Element;
 use super::{Cluster, Tools};
 use crate::error::{Error, Result};
+use crate::sys::clock;
 
 /// Pacemaker before 2.1.0 has the second word.
 const PROMOTED: [&str; 2] = ["Promoted", "Master"];
@@ -22,6 +23,8 @@ pub(crate) struct Status {
     pub(crate) nodes: Vec<Node>,
     pub(crate) instances: Vec<Instance>,
     pub(crate) failures: Vec<Failure>,
+    /// Since the cluster was started.
+    pub(crate) fencing: Vec<FenceAttempt>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -67,6 +70,23 @@ pub(crate) struct Failure {
     pub(crate) reason: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FenceAttempt {
+    pub(crate) target: String,
+    pub(crate) result: FenceResult,
+    /// Seconds since 1970.
+    pub(crate) completed: Option<i64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FenceResult {
+    Pending,
+    Failed,
+    Fenced,
+    /// An administrator has declared that the node is off.
+    Confirmed,
+}
+
 impl Status {
     /// # Errors
     /// When Pacemaker does not answer.
@@ -92,6 +112,7 @@ impl Status {
             nodes: nodes.iter().map(node).collect(),
             instances: resources.into_iter().map(instance).collect(),
             failures: root.all("failure").into_iter().map(failure).collect(),
+            fencing: root.all("fence_event").into_iter().map(fence_attempt).collect(),
         })
     }
 
@@ -162,6 +183,21 @@ fn instance(element: &Element) -> Instance {
         managed: element.text("managed") != "false",
         blocked: element.is_true("blocked"),
         nodes: nodes.collect(),
+    }
+}
+
+/// `completed="2026-01-02 03:04:05.678 +01:00"`.
+fn fence_attempt(element: &Element) -> FenceAttempt {
+    let stamp = element.text("completed").replacen(' ', "T", 1).replace(' ', "");
+    FenceAttempt {
+        target: element.text("target").to_owned(),
+        result: match (element.text("status"), element.text("delegate")) {
+            ("success", "a human") => FenceResult::Confirmed,
+            ("success", _) => FenceResult::Fenced,
+            ("failed", _) => FenceResult::Failed,
+            _ => FenceResult::Pending,
+        },
+        completed: clock::unix_seconds_of(&stamp),
     }
 }
 

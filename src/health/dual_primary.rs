@@ -2,19 +2,20 @@
 
 use super::failover::{self, Outcome, Prediction};
 use super::problems::{Problem, ProblemKind, cure_command};
-use super::server_problems::{inaccessible, not_managed};
+use super::server_problems::{inaccessible, inspection, not_managed};
 use super::service::{self, Service, is_up};
 use super::summary::{self, Assessment, Role, Row, Summary};
+use crate::code::Code;
 use crate::cluster::configuration::discarded_attribute;
 use crate::cluster::status::Status;
 use crate::context::ClusterContext;
-use crate::mysql::admin::overview::{Access, Condition, ConditionKind, Member, Overview};
+use crate::mysql::admin::overview::{Access, Condition, Member, Overview};
 use crate::mysql::dual_primary::published_rows;
 
 pub(super) fn assess(context: &ClusterContext, overview: &Overview) -> Assessment {
     let is_serving = |member: &&Member| {
         member.is_writable()
-            && !matches!(member.access, Access::Failed(_))
+            && !matches!(member.access, Access::Failed(..))
             && (context.cluster.is_err() || is_up(context, &member.node))
     };
     let mut writable: Vec<&Member> = overview.members.iter().filter(is_serving).collect();
@@ -46,7 +47,7 @@ pub(super) fn assess(context: &ClusterContext, overview: &Overview) -> Assessmen
 }
 
 fn service(context: &ClusterContext, overview: &Overview, writable: &[&Member]) -> Service {
-    let is_blocked = |member: &&Member| member.has(ConditionKind::WritesLocked) || overview.waits_for_replicas(member);
+    let is_blocked = |member: &&Member| member.has(Code::WritesLocked) || overview.waits_for_replicas(member);
     match (&context.cluster, writable.first()) {
         (Ok(status), _) if !status.has_coordinator => Service::Starting,
         (Ok(status), _) if !status.quorum => Service::NoQuorum,
@@ -165,26 +166,19 @@ pub(super) fn problems(context: &ClusterContext, status: &Status, overview: &Ove
 
 fn problem(context: &ClusterContext, overview: &Overview, member: &Member, condition: &Condition) -> Problem {
     let (node, nodes) = (&member.node, context.nodes());
-    let mut problem = Problem::on(
-        node,
-        &condition.reason,
-        condition.cure.map(|cure| cure_command(cure, node)),
-    );
-    problem.kind = match condition.kind {
-        ConditionKind::Conflict => ProblemKind::Conflict,
-        ConditionKind::TooFewReplicas => ProblemKind::SemiSync,
-        ConditionKind::Lagging => ProblemKind::ReplicaLag,
-        ConditionKind::DiskFull => ProblemKind::DiskSpace,
-        _ if !member.replicates() => ProblemKind::ReplicaBroken,
-        _ => ProblemKind::Other,
-    };
-    if condition.kind == ConditionKind::Conflict {
+    let cure = condition.cure.map(|cure| cure_command(cure, node));
+    let next = cure.or_else(|| inspection(overview, condition.code));
+    let mut problem = Problem::on(node, &condition.reason, next).coded(condition.code);
+    if problem.kind == ProblemKind::Other && !member.replicates() {
+        problem.kind = ProblemKind::ReplicaBroken;
+    }
+    if condition.code == Code::Conflict {
         let mut rows = published_rows(&context.tools, &context.resource.id).unwrap_or_default();
         problem.rows = rows.remove(node).unwrap_or_default();
         let command =
             |node: &String| format!("baton repair --keep {node}    # if the rows of {node} are the right ones");
         problem.next = Some(Vec::from_iter(nodes.iter().map(command)).join("\n"));
-    } else if condition.kind == ConditionKind::ReceiverFailed && problem.next.is_none() {
+    } else if condition.code == Code::ReceiverFailed && problem.next.is_none() {
         problem.next = nodes
             .iter()
             .find(|peer| *peer != node)

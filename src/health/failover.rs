@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::hooks;
 use super::service::{Service, is_up};
+use crate::code::Code;
 use crate::cluster::configuration::Resource;
-use crate::context::{ClusterContext, PROMOTED};
-use crate::mysql::admin::overview::{Access, ConditionKind, FailedAction, Member, Overview, Takeover};
+use crate::context::{ClusterContext, PROMOTED, is_address};
+use crate::mysql::admin::overview::{Access, FailedAction, Member, Overview, Takeover};
 
 /// What happens if the primary is lost now, or what is about to happen if there is none.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +41,8 @@ pub(crate) struct Candidate {
     pub(crate) node: String,
     /// Why it would not be promoted.
     pub(crate) obstacle: Option<String>,
+    /// The obstacle is the node's condition, which is a problem in the status.
+    pub(crate) is_reported: bool,
     pub(crate) is_proven: bool,
     /// Why its last promotion was vetoed. Only the next attempt shows whether that still applies.
     pub(crate) last_veto: Option<String>,
@@ -51,20 +54,38 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
     let mut candidates = Vec::new();
     for (node, takeover) in overview.without(lost) {
         let Some(member) = overview.member(node) else { continue };
-        let obstacle = match &takeover {
-            Takeover::Refused(reason) => Some(reason.to_string()),
-            Takeover::Safe | Takeover::Unproven => held_back(context, member),
+        let serving = lost.iter().find(|node| is_serving(context, overview, node));
+        let (obstacle, is_reported) = match (&takeover, serving) {
+            // The agent's reason would advise starting that primary, or giving it up.
+            (Takeover::Refused(reason), Some(primary)) if reason.code() == Code::NotProven => {
+                let text = match member.replicates() {
+                    true => format!("it is still catching up with {primary}, which needs no action"),
+                    false => format!("only {primary} is known to have every commit"),
+                };
+                (Some(text), false)
+            }
+            (Takeover::Refused(reason), _) => (Some(reason.to_string()), member.has(reason.code())),
+            (Takeover::Safe | Takeover::Unproven, _) => (held_back(context, member), false),
         };
+        let mut score = context.score(node).max(member.next_score());
+        if !banned_dependents(context, node).is_empty() {
+            score = score.min(Some(1));
+        }
         candidates.push(Candidate {
             node: node.to_owned(),
             obstacle,
+            is_reported,
             is_proven: takeover == Takeover::Safe,
             last_veto: member.notices.veto().map(|veto| hooks::reason(veto).to_owned()),
-            score: context.score(node).max(member.next_score()),
+            score,
         });
     }
     candidates.sort_by_key(|candidate| std::cmp::Reverse(candidate.score));
     candidates
+}
+
+fn is_serving(context: &ClusterContext, overview: &Overview, node: &str) -> bool {
+    is_up(context, node) && overview.member(node).is_some_and(Member::is_writable)
 }
 
 /// Why a node would not become primary although it has the data.
@@ -74,7 +95,7 @@ fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
     let instance = instances.find(|instance| instance.nodes.iter().any(|name| name == node));
     let failure = member.failure_of(FailedAction::Promote);
     // A promotion kills the sessions that block the applier, and the agent restores the score as soon as the primary is gone.
-    let is_withdrawn = context.score(node).is_some_and(|score| score < 0) && !member.has(ConditionKind::ApplierBlocked);
+    let is_withdrawn = context.score(node).is_some_and(|score| score < 0) && !member.has(Code::ApplierBlocked);
     let reason = if status.maintenance || status.node(node)?.maintenance {
         "it is in maintenance mode"
     } else if !context.is_ready(node) {
@@ -85,6 +106,8 @@ fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
         "the resource's target-role prevents promotions"
     } else if is_banned(context, node) {
         "a location constraint bans the primary from it"
+    } else if let Some(address) = banned_dependents(context, node).into_iter().find(is_address) {
+        return Some(format!("the virtual IP {} is banned from it, so clients could not reach it", address.id));
     } else if let Some(veto) = member
         .notices
         .veto()
@@ -116,6 +139,13 @@ fn is_banned(context: &ClusterContext, node: &str) -> bool {
     })
 }
 
+/// The resources that run with the primary, and cannot run on this node. Pacemaker promotes it only if it has no other choice.
+fn banned_dependents(context: &ClusterContext, node: &str) -> Vec<Resource> {
+    let mut dependents = context.configuration.dependents_of(&context.resource);
+    dependents.retain(|resource| context.configuration.bans(resource, node));
+    dependents
+}
+
 pub(super) fn predict(
     context: &ClusterContext,
     overview: &Overview,
@@ -143,6 +173,7 @@ pub(super) fn predict(
             return without_successor(Outcome::Unknown, reason);
         }
         let reason = match (candidates.first(), primary) {
+            (Some(it), Some(_)) if it.is_reported => format!("{} cannot be promoted until its problem is fixed", it.node),
             (Some(it), _) => format!(
                 "{} cannot be promoted: {}",
                 it.node,

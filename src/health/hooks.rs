@@ -1,6 +1,7 @@
 //! Failed hooks. A veto that keeps a node from being promoted now is a problem; every other failure is a notice.
 
 use super::problems::{Problem, ProblemKind};
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Hook, HookFailure, Member};
 
@@ -15,7 +16,7 @@ pub(super) fn veto(context: &ClusterContext, member: &Member) -> Option<Problem>
          the hook, run on {node}:",
         reason(veto)
     );
-    Some(Problem::on(node, text, Some(veto.command.clone())).of_kind(ProblemKind::Hook))
+    Some(Problem::on(node, text, Some(veto.command.clone())).coded(Code::Vetoed))
 }
 
 pub(super) fn notices(context: &ClusterContext, member: &Member) -> Vec<Problem> {
@@ -49,7 +50,7 @@ pub(super) fn notices(context: &ClusterContext, member: &Member) -> Vec<Problem>
             Hook::PostPromote if member.is_writable() => ProblemKind::Hook,
             _ => ProblemKind::Other,
         };
-        found.push(Problem::on(node, text, Some(next)).of_kind(kind));
+        found.push(Problem::on(node, text, Some(next)).coded(Code::HookFailed).of_kind(kind));
     }
     found
 }

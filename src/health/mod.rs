@@ -1,7 +1,7 @@
 //! The health of a cluster: one verdict for every command that reports it or depends on it.
 //!
 //! [`summary::summarize`] turns a `ClusterContext` and an `Overview` into the verdict without any I/O, and `text.rs` prints that.
-//! `snapshot.rs` is the verdict for alerts and HTTP.
+//! `snapshot.rs` is the verdict for alerts and HTTP. `readiness/` has the checks of `baton doctor`, which also query the nodes.
 
 pub(crate) mod backlog;
 mod dual_primary;
@@ -11,6 +11,7 @@ pub(crate) mod notices;
 pub(crate) mod problems;
 pub(crate) mod promotions;
 pub(crate) mod readers;
+pub(crate) mod readiness;
 mod server_problems;
 pub(crate) mod service;
 pub(crate) mod snapshot;

@@ -1,6 +1,7 @@
 //! What an administrator should act on, although the service and a failover work. A notice does not change the state.
 
-use super::problems::{Problem, ProblemKind};
+use super::problems::Problem;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{DiskUsage, Notices, Overview};
 
@@ -23,11 +24,11 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
             );
             let directory = shlex::try_quote(directory).unwrap_or_default();
             let next = format!("du --all --human-readable --threshold=100M {directory}");
-            found.push(Problem::on(&member.node, text, Some(next)).of_kind(ProblemKind::DiskSpace));
+            found.push(Problem::on(&member.node, text, Some(next)).coded(Code::DiskLow));
         }
         if member.is_writable() {
             for text in [stopped_events(&member.notices), unrecorded_events(&member.notices)] {
-                found.extend(text.map(|text| Problem::on(&member.node, text, Some("baton doctor".to_owned()))));
+                found.extend(text.map(|text| Problem::on(&member.node, text, Some("baton doctor".to_owned())).coded(Code::EventsStopped)));
             }
         }
     }
@@ -40,7 +41,7 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
             1 => format!("baton restart {node}"),
             _ => "baton restart".to_owned(),
         };
-        found.push(Problem::on(node, text, Some(next)));
+        found.push(Problem::on(node, text, Some(next)).coded(Code::RestartNeeded));
     }
     found
 }

@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::service::Service;
 use super::{dual_primary, server_problems};
-use crate::cluster::status::{Node, Status};
+use crate::cluster::configuration::Resource;
+use crate::cluster::status::{FenceResult, Node, Status};
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Cure, Overview};
 use crate::mysql::stored;
@@ -18,7 +20,11 @@ pub(crate) struct Problem {
     pub(crate) problem: String,
     /// A command that fixes the problem or shows details; one per line if there are several.
     pub(crate) next: Option<String>,
-    /// What the problem is about, for scripts and alerts. Later versions may add values.
+    /// Identifies the problem: see [troubleshooting](troubleshooting.md#by-code). Later versions may add values.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(with = "String"))]
+    pub(crate) code: Code,
+    /// The group that the problem belongs to in alerts and metrics. Later versions may add values.
     #[serde(default)]
     pub(crate) kind: ProblemKind,
     /// For a conflict, the rows of both nodes as lines for people. Absent otherwise, and in the answers of `baton serve`.
@@ -54,20 +60,42 @@ pub(crate) enum ProblemKind {
     Maintenance,
     /// Two primaries have changed the same row, and replication has stopped there.
     Conflict,
+    /// `baton verify` has found rows that differ between the nodes.
+    DataDiffers,
     /// Anything else.
     #[default]
     #[serde(other)]
     Other,
 }
 
+impl ProblemKind {
+    pub(super) fn of(code: Code) -> ProblemKind {
+        match code {
+            Code::NodeOffline | Code::NodeLost => ProblemKind::NodeOffline,
+            Code::StartFailed
+            | Code::ServerDown
+            | Code::ServerUnreachable
+            | Code::TooManyConnections
+            | Code::TlsFailed
+            | Code::ReplicationLogin => ProblemKind::ServerDown,
+            Code::Lagging | Code::ApplierBlocked => ProblemKind::ReplicaLag,
+            Code::TooFewReplicas | Code::CommitsWaiting | Code::Asynchronous => ProblemKind::SemiSync,
+            Code::FenceDeviceFailed => ProblemKind::FenceDevice,
+            Code::DiskFull | Code::DiskLow => ProblemKind::DiskSpace,
+            Code::Vetoed => ProblemKind::Hook,
+            Code::Maintenance | Code::Standby => ProblemKind::Maintenance,
+            Code::Conflict => ProblemKind::Conflict,
+            Code::DataDiffers => ProblemKind::DataDiffers,
+            _ => ProblemKind::Other,
+        }
+    }
+}
+
 impl Problem {
     pub(crate) fn on(node: &str, problem: impl Into<String>, next: Option<String>) -> Problem {
         Problem {
             node: Some(node.to_owned()),
-            problem: problem.into(),
-            next,
-            kind: ProblemKind::Other,
-            rows: Vec::new(),
+            ..Problem::everywhere(problem, next)
         }
     }
 
@@ -76,11 +104,18 @@ impl Problem {
             node: None,
             problem: problem.into(),
             next,
+            code: Code::Other,
             kind: ProblemKind::Other,
             rows: Vec::new(),
         }
     }
 
+    pub(crate) fn coded(self, code: Code) -> Problem {
+        let kind = ProblemKind::of(code);
+        Problem { code, kind, ..self }
+    }
+
+    /// Where the kind depends on more than the code.
     pub(super) fn of_kind(self, kind: ProblemKind) -> Problem {
         Problem { kind, ..self }
     }
@@ -94,7 +129,7 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
         Ok(status) if !status.quorum => {}
         Ok(status) => {
             found.extend(maintenance(status));
-            found.extend(status.nodes.iter().filter_map(absent));
+            found.extend(status.nodes.iter().filter_map(|node| absent(context, status, node)));
             found.extend(unreadable_state(context));
             found.extend(missing_addresses(context, now.1));
             found.extend(super::readers::stopped(context, now.1));
@@ -108,16 +143,17 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
         // While the nodes agree on a new membership, Pacemaker does not respond for some seconds.
         Err(error) if context.pacemaker_runs => {
             let text = format!("Pacemaker is running but busy: {error}");
-            found.push(Problem::on(&context.own_name, text, None));
+            found.push(Problem::on(&context.own_name, text, None).coded(Code::PacemakerBusy));
         }
         Err(error) => {
             let next = "systemctl start pacemaker".to_owned();
-            found.push(Problem::on(&context.own_name, error.to_string(), Some(next)));
+            let text = format!("Pacemaker is not running: {error}");
+            found.push(Problem::on(&context.own_name, text, Some(next)).coded(Code::PacemakerDown));
         }
     }
     if let (Ok(_), Some(error)) = (&context.cluster, &overview.unheard) {
         let text = format!("cannot read the agents' reports: {error}");
-        found.push(Problem::on(&context.own_name, text, None));
+        found.push(Problem::on(&context.own_name, text, None).coded(Code::PacemakerBusy));
     }
     found.extend(leftover_constraints(context));
     found.extend(accepted_loss(context, overview));
@@ -127,24 +163,46 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
 fn maintenance(status: &Status) -> Option<Problem> {
     let text = "the cluster is in maintenance mode: Pacemaker does not monitor or move any resource";
     let next = "crm_attribute --name maintenance-mode --delete".to_owned();
-    let problem = Problem::everywhere(text, Some(next)).of_kind(ProblemKind::Maintenance);
+    let problem = Problem::everywhere(text, Some(next)).coded(Code::Maintenance);
     status.maintenance.then_some(problem)
 }
 
-fn absent(node: &Node) -> Option<Problem> {
-    let (text, next) = match (node.online, node.unclean) {
+fn absent(context: &ClusterContext, status: &Status, node: &Node) -> Option<Problem> {
+    let name = &node.name;
+    let (code, text, next) = match (node.online, node.unclean) {
         (true, false) => return None,
         (true, true) => (
+            Code::NodeLost,
             "a resource failed to stop, and the node has not been fenced: power it off",
             None,
         ),
-        (false, false) => ("offline: the node is down, or Pacemaker is not running on it", None),
+        (false, false) => (
+            Code::NodeOffline,
+            "offline: the node is down, or Pacemaker is not running on it",
+            None,
+        ),
+        (false, true) if is_being_fenced(context, status, name) => (
+            Code::NodeLost,
+            "lost: Pacemaker is fencing it, and then continues without it",
+            None,
+        ),
         (false, true) => (
+            Code::NodeLost,
             "lost and not fenced yet, so its resources cannot start elsewhere. If you have verified that it is powered off:",
-            Some(format!("baton confirm-off {}", node.name)),
+            Some(format!("baton confirm-off {name}")),
         ),
     };
-    Some(Problem::on(&node.name, text, next).of_kind(ProblemKind::NodeOffline))
+    Some(Problem::on(name, text, next).coded(code))
+}
+
+/// Whether a device is at work on the node, and has not failed since its last success.
+fn is_being_fenced(context: &ClusterContext, status: &Status, node: &str) -> bool {
+    let is_manual = |resource: &Resource| resource.parameters.get("backend").is_some_and(|name| name == "manual");
+    let attempts = || status.fencing.iter().filter(|attempt| attempt.target == node);
+    let last = attempts().max_by_key(|attempt| attempt.completed);
+    attempts().any(|attempt| attempt.result == FenceResult::Pending)
+        && last.is_some_and(|last| last.result != FenceResult::Failed)
+        && !context.configuration.resources().iter().any(is_manual)
 }
 
 /// A node in standby or in maintenance mode.
@@ -153,7 +211,7 @@ fn idle(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<Pr
     if !node.standby || node.pending {
         let next = format!("crm_attribute --node {name} --name maintenance --delete");
         let text = "in maintenance mode: Pacemaker does not manage this node";
-        let problem = Problem::on(name, text, Some(next)).of_kind(ProblemKind::Maintenance);
+        let problem = Problem::on(name, text, Some(next)).coded(Code::Maintenance);
         return node.maintenance.then_some(problem);
     }
     let (mut text, mut next) = ("in standby".to_owned(), format!("baton unstandby {name}"));
@@ -165,7 +223,7 @@ fn idle(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<Pr
         text += &format!(": {}", condition.reason);
         next = condition.cure.map_or(next, |cure| cure_command(cure, name));
     }
-    Some(Problem::on(name, text, Some(next)).of_kind(ProblemKind::Maintenance))
+    Some(Problem::on(name, text, Some(next)).coded(Code::Standby))
 }
 
 fn missing_addresses(context: &ClusterContext, primary: Option<&str>) -> Vec<Problem> {
@@ -176,7 +234,7 @@ fn missing_addresses(context: &ClusterContext, primary: Option<&str>) -> Vec<Pro
             let ip = address.parameters.get("ip").unwrap_or(&address.id);
             let text = format!("virtual IP {ip} is not on this node, so clients cannot reach the primary");
             let next = format!("crm_resource --why --resource {}", address.id);
-            found.push(Problem::on(primary, text, Some(next)));
+            found.push(Problem::on(primary, text, Some(next)).coded(Code::VipMissing));
         }
     }
     found
@@ -199,7 +257,7 @@ fn other_resources(context: &ClusterContext, status: &Status) -> Vec<Problem> {
         if *id != context.resource.id {
             let mut text = format!("{id}: {} failed: {}", failure.operation, failure.reason);
             let mut next = format!("crm_resource --cleanup --resource {id} --node {node}");
-            let mut kind = ProblemKind::Other;
+            let mut code = Code::ResourceFailed;
             if resources
                 .iter()
                 .any(|it| it.id == *id && it.agent.starts_with("stonith:"))
@@ -207,9 +265,9 @@ fn other_resources(context: &ClusterContext, status: &Status) -> Vec<Problem> {
                 // Pacemaker keeps no exit reason of a fence agent.
                 text += &format!(". Find the cause in the log on {node}, fix it, then let Pacemaker try again:");
                 next = format!("grep 'fence.*stderr' /var/log/pacemaker/pacemaker.log | tail\n{next}");
-                kind = ProblemKind::FenceDevice;
+                code = Code::FenceDeviceFailed;
             }
-            found.push(Problem::on(node, text, Some(next)).of_kind(kind));
+            found.push(Problem::on(node, text, Some(next)).coded(code));
         }
     }
     found
@@ -224,7 +282,7 @@ fn accepted_loss(context: &ClusterContext, overview: &Overview) -> Option<Proble
         "the next promotion may lose the last commits of {}, because that loss was accepted. To revoke this:",
         epoch.node
     );
-    accepted.then(|| Problem::everywhere(text, Some(revocation(&option))))
+    accepted.then(|| Problem::everywhere(text, Some(revocation(&option))).coded(Code::LossAccepted))
 }
 
 /// Constraints from crm_resource --move or --ban.
@@ -236,10 +294,8 @@ fn leftover_constraints(context: &ClusterContext) -> Vec<Problem> {
         let (id, rsc) = (constraint.text("id"), constraint.text("rsc"));
         if (id.starts_with("cli-ban-") || id.starts_with("cli-prefer-")) && is_ours(rsc) {
             let text = format!("constraint {id} is left over from a manual move and interferes with failovers");
-            found.push(Problem::everywhere(
-                text,
-                Some(format!("crm_resource --clear --resource {rsc}")),
-            ));
+            let next = format!("crm_resource --clear --resource {rsc}");
+            found.push(Problem::everywhere(text, Some(next)).coded(Code::LeftoverConstraint));
         }
     }
     found
@@ -253,7 +309,7 @@ pub(crate) fn unreadable_state(context: &ClusterContext) -> Option<Problem> {
         .primary()
         .or_else(ready)
         .map(|node| format!("baton repair {node}"));
-    Some(Problem::everywhere(format!("promotion is blocked: {problem}"), next))
+    Some(Problem::everywhere(format!("promotion is blocked: {problem}"), next).coded(Code::UnreadableState))
 }
 
 /// The option of the cluster with the number of the epoch whose loss is accepted.

@@ -1,6 +1,7 @@
 //! The reader virtual IPs: addresses that a location rule places by the agent's reader attribute.
 
 use super::problems::Problem;
+use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::cluster::readers::attribute;
 use crate::context::{ClusterContext, is_address};
@@ -69,7 +70,7 @@ pub(super) fn stopped(context: &ClusterContext, primary: Option<&str>) -> Vec<Pr
             continue;
         };
         let text = format!("reader virtual IP {} is not running, because {why}", ip(&address));
-        found.push(Problem::everywhere(text, Some(next)));
+        found.push(Problem::everywhere(text, Some(next)).coded(Code::ReaderVipMissing));
     }
     found
 }

@@ -2,11 +2,11 @@
 
 use super::problems::{Problem, ProblemKind, cure_command};
 use super::service::Service;
+use crate::code::Code;
 use crate::cluster::status::Status;
 use crate::context::ClusterContext;
-use crate::mysql::admin::overview::{Access, Condition, ConditionKind, Cure, FailedAction, Member, Overview};
-
-const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";
+use crate::mysql::admin::overview::{Access, Condition, Cure, FailedAction, Member, Overview};
+use crate::mysql::admin::provision::ADMIN_PASSWORD_FILE;
 
 pub(super) fn all(
     context: &ClusterContext,
@@ -24,7 +24,7 @@ pub(super) fn all(
         let mut condition = member.condition.as_ref();
         if primary == Some(node) && overview.waits_for_replicas(member) {
             found.push(waiting_commits(overview, node));
-            condition = condition.filter(|it| it.kind != ConditionKind::TooFewReplicas);
+            condition = condition.filter(|it| it.code != Code::TooFewReplicas);
         }
         found.extend(super::hooks::veto(context, member));
         if primary.is_none() {
@@ -32,40 +32,49 @@ pub(super) fn all(
         }
         if let Some(condition) = condition {
             let next = next_command(context, overview, member, condition);
-            let kind = kind_of(member, condition, primary);
-            found.push(Problem::on(node, describe(overview, member, condition), next).of_kind(kind));
+            let is_replica = primary.is_some_and(|primary| primary != node);
+            let mut problem = of_condition(overview, member, condition, next);
+            if problem.kind == ProblemKind::Other && is_replica && !member.is_faithful() {
+                problem.kind = ProblemKind::ReplicaBroken;
+            }
+            found.push(problem);
         }
-        if service.is_writable() && !member.has(ConditionKind::ReceiverFailed) {
+        if service.is_writable() && !member.has(Code::ReceiverFailed) {
             found.extend(failing_connection(overview, member));
         }
         found.extend(inaccessible(overview, member));
     }
     // A server that is out of connections refuses the other nodes as well, and needs no password.
-    let is_locked_out = |it: &Member| it.has(ConditionKind::AdminRefused) && !matches!(it.access, Access::Failed(_));
+    let is_locked_out = |it: &Member| it.has(Code::AdminRefused) && !matches!(it.access, Access::Failed(..));
     if overview.members.iter().any(is_locked_out) {
         found.push(admin_password(context));
     }
     found
 }
 
-fn kind_of(member: &Member, condition: &Condition, primary: Option<&str>) -> ProblemKind {
-    let is_replica = primary.is_some_and(|primary| primary != member.node);
-    match condition.kind {
-        ConditionKind::TooFewReplicas => ProblemKind::SemiSync,
-        ConditionKind::Lagging | ConditionKind::ApplierBlocked => ProblemKind::ReplicaLag,
-        ConditionKind::DiskFull => ProblemKind::DiskSpace,
-        _ if is_replica && !member.is_faithful() => ProblemKind::ReplicaBroken,
-        _ => ProblemKind::Other,
+fn of_condition(overview: &Overview, member: &Member, condition: &Condition, next: Option<String>) -> Problem {
+    // The agent reports too few replicas both before and after the fallback.
+    if condition.code == Code::TooFewReplicas && overview.is_asynchronous(member) {
+        let text = "no semi-sync replica is connected, and the primary has fallen back to asynchronous replication: its \
+                    latest commits exist only on this node";
+        return Problem::on(&member.node, text, next).coded(Code::Asynchronous);
     }
+    Problem::on(&member.node, &condition.reason, next).coded(condition.code)
 }
 
-/// The agent's text is the same before and after the fallback to asynchronous replication.
-fn describe<'a>(overview: &Overview, member: &Member, condition: &'a Condition) -> &'a str {
-    if condition.kind == ConditionKind::TooFewReplicas && overview.is_asynchronous(member) {
-        return "no semi-sync replica is connected, and the primary has fallen back to asynchronous replication: its latest \
-                commits exist only on this node";
-    }
-    &condition.reason
+/// For a condition that no command of baton fixes: what shows its cause on the affected node.
+pub(super) fn inspection(overview: &Overview, code: Code) -> Option<String> {
+    let sql = |statement: &str| format!("{} --execute '{statement}'", overview.client());
+    Some(match code {
+        Code::ApplierBlocked | Code::WritesLocked => sql("SHOW FULL PROCESSLIST"),
+        Code::ReplicationStopped => sql("START REPLICA"),
+        Code::DiskFull => "df --human-readable".to_owned(),
+        Code::DiskStuck => "journalctl --dmesg --lines 50".to_owned(),
+        Code::AgentError | Code::CannotFollow | Code::DiskUntested | Code::MissingPrivileges => {
+            "baton doctor".to_owned()
+        }
+        _ => return None,
+    })
 }
 
 /// A server that Pacemaker has not started, or does not manage.
@@ -73,38 +82,37 @@ pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Me
     let (id, node) = (&context.resource.id, &member.node);
     let cleanup = format!("crm_resource --cleanup --resource {id} --node {node}");
     let instance = status.of(id).find(|instance| instance.nodes.contains(node));
-    let (text, next) = match (instance, context.start_failure(node)) {
+    let (code, text, next) = match (instance, context.start_failure(node)) {
         (None, Some(shortened)) => {
             let failure = member.failure_of(FailedAction::Start);
             let reason = failure.map_or(shortened, |failure| &failure.reason);
             let text = format!("the server failed to start: {}", reason.trim_end_matches('.'));
             match failure.and_then(|failure| failure.cure) {
-                Some(cure) => (text, cure_command(cure, node)),
-                None => (text + ". Fix the cause, then let Pacemaker try again:", cleanup),
+                Some(cure) => (Code::StartFailed, text, cure_command(cure, node)),
+                None => (Code::StartFailed, text + ". Fix the cause, then let Pacemaker try again:", cleanup),
             }
         }
         // After a clean-up, Pacemaker lists a running server as stopped until it has probed it. A stop deletes the score.
         (None, None) if context.score(node).is_some() && member.silence().is_none() => return None,
         (None, None) => (
+            Code::ServerDown,
             "the server is not running: Pacemaker has not started it yet".to_owned(),
             format!("crm_resource --why --resource {id} --node {node}"),
         ),
         _ if status.maintenance || status.node(node)?.maintenance => return None,
         (Some(instance), _) if instance.blocked => (
+ Code::StopFailed,
             "the server failed to stop, and Pacemaker has blocked it. Stop it manually, then:".to_owned(),
             cleanup,
         ),
         (Some(instance), _) if !instance.managed => (
+ Code::Unmanaged,
             "Pacemaker does not manage the server (is-managed=false)".to_owned(),
             format!("crm_resource --resource {id} --meta --delete-parameter is-managed"),
         ),
         (Some(_), _) => return None,
     };
-    let kind = match instance {
-        None => ProblemKind::ServerDown,
-        Some(_) => ProblemKind::Other,
-    };
-    Some(Problem::on(node, text, Some(next)).of_kind(kind))
+    Some(Problem::on(node, text, Some(next)).coded(code))
 }
 
 fn waiting_commits(overview: &Overview, primary: &str) -> Problem {
@@ -114,18 +122,15 @@ fn waiting_commits(overview: &Overview, primary: &str) -> Problem {
         overview.alone_after().as_secs()
     );
     let next = format!("{} --vertical --execute 'SHOW REPLICA STATUS'", overview.client());
-    Problem::on(primary, text, Some(next)).of_kind(ProblemKind::SemiSync)
+    Problem::on(primary, text, Some(next)).coded(Code::CommitsWaiting)
 }
 
 fn failed_promotion(overview: &Overview, member: &Member) -> Option<Problem> {
     let failure = member.failure_of(FailedAction::Promote)?;
     // If the cause is the condition of this or another node, it is reported there, with the command that fixes it.
     let mut conditions = overview.members.iter().filter_map(|it| it.condition.as_ref());
-    let is_veto = member
-        .notices
-        .veto()
-        .is_some_and(|veto| failure.reason.contains(&veto.reason));
-    if is_veto || conditions.any(|condition| failure.reason.contains(&condition.reason)) {
+    let is_veto = failure.code == Code::Vetoed && member.notices.veto().is_some();
+    if is_veto || conditions.any(|condition| condition.code.matches(failure.code)) {
         return None;
     }
     let text = format!(
@@ -134,7 +139,7 @@ fn failed_promotion(overview: &Overview, member: &Member) -> Option<Problem> {
         failure.reason.trim_end_matches('.'),
         member.node
     );
-    Some(Problem::on(&member.node, text, Some("baton doctor".to_owned())))
+    Some(Problem::on(&member.node, text, Some("baton doctor".to_owned())).coded(Code::PromotionFailed))
 }
 
 fn next_command(
@@ -155,39 +160,66 @@ fn next_command(
             Some(Cure::Restart) | None => {}
         }
     }
-    match (condition.cure, condition.kind) {
+    match (condition.cure, condition.code) {
         (Some(Cure::AcceptLoss), _) => Some(format!("baton explain {node}")),
         (Some(cure), _) => Some(cure_command(cure, node)),
-        (None, ConditionKind::ReceiverFailed) => Some(overview.login_command(&context.primary()?)),
-        (None, ConditionKind::ApplierBlocked | ConditionKind::WritesLocked) => {
-            Some(format!("{} --execute 'SHOW FULL PROCESSLIST'", overview.client()))
-        }
-        (None, _) => None,
+        (None, Code::ReceiverFailed) => Some(overview.login_command(&context.primary()?)),
+        (None, code) => inspection(overview, code),
     }
 }
 
 /// The agent does not report this: to a replica, it looks the same as a failed primary.
 fn failing_connection(overview: &Overview, member: &Member) -> Option<Problem> {
     let (node, source, error) = (&member.node, member.source.as_ref()?, member.connection_error()?);
+    let (code, cause) = match error.code {
+        // ER_ACCESS_DENIED_ERROR, ER_HOST_IS_BLOCKED, ER_HOST_NOT_PRIVILEGED, and MySQL's and MariaDB's locked account.
+        1045 | 1129 | 1130 | 3118 | 4151 => (Code::ReplicationLogin, "which rejects the replication account"),
+        1040 => (Code::TooManyConnections, "which has no free connection"),
+        // CR_SSL_CONNECTION_ERROR.
+        2026 => (Code::TlsFailed, "because TLS fails"),
+        _ => (Code::SourceUnreachable, "which the network or a firewall keeps it from reaching"),
+    };
     let text = format!(
-        "the replica cannot connect to {source}: error {}: {}. To test the connection, run on {node}:",
+        "the replica cannot connect to {source}, {cause}: error {}: {}. To test the connection, run on {node}:",
         error.code,
         error.text.trim_end_matches('.')
     );
-    Some(Problem::on(node, text, Some(overview.login_command(source))).of_kind(ProblemKind::ReplicaBroken))
+    let problem = Problem::on(node, text, Some(overview.login_command(source)));
+    Some(problem.coded(code).of_kind(ProblemKind::ReplicaBroken))
 }
 
 pub(super) fn inaccessible(overview: &Overview, member: &Member) -> Option<Problem> {
-    let text = match &member.access {
+    let login = overview.login_command(&member.node);
+    let (code, text, next) = match &member.access {
         Access::Open => return None,
-        Access::Denied(error) => format!(
-            "the server rejects the replication account: {error}. Check that the account is unlocked and has the password \
-             in replication_password_file. To test it:"
+        Access::Denied(error) => (
+            Code::ReplicationLogin,
+            format!(
+                "the server rejects the replication account: {error}. Check that the account is unlocked and has the \
+                 password in replication_password_file. To test it:"
+            ),
+            login,
         ),
-        Access::Failed(error) => format!("the server is unreachable: {error}. To test the connection:"),
+        Access::Failed(Code::TlsFailed, error) => (
+            Code::TlsFailed,
+            format!("the server is unreachable: {error}. If the cluster has baton's own CA:"),
+            "baton renew-certificates".to_owned(),
+        ),
+        Access::Failed(Code::TooManyConnections, error) => (
+            Code::TooManyConnections,
+            format!("the server is unreachable: {error}. To see who uses its connections, run there:"),
+            format!("{} --execute 'SHOW FULL PROCESSLIST'", overview.client()),
+        ),
+        Access::Failed(code, error) => (
+            *code,
+            format!(
+                "the server is unreachable: {error}. If it has crashed or hangs, Pacemaker restarts it within seconds. \
+                 Otherwise test the connection:"
+            ),
+            login,
+        ),
     };
-    let next = overview.login_command(&member.node);
-    Some(Problem::on(&member.node, text, Some(next)).of_kind(ProblemKind::ServerDown))
+    Some(Problem::on(&member.node, text, Some(next)).coded(code))
 }
 
 fn admin_password(context: &ClusterContext) -> Problem {
@@ -204,5 +236,5 @@ fn admin_password(context: &ClusterContext) -> Problem {
         text += ", and then set the parameter on one node";
         next += &format!("\ncrm_resource --resource {id} --set-parameter admin_password_file --parameter-value {file}");
     }
-    Problem::everywhere(text + ":", Some(next))
+    Problem::everywhere(text + ":", Some(next)).coded(Code::AdminRefused)
 }

@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::code::Code;
 use crate::context::ClusterContext;
-use crate::mysql::admin::overview::{Access, ConditionKind, Member, Overview};
+use crate::mysql::admin::overview::{Access, Member, Overview};
 use crate::sys::clock;
 
 /// Also the field `service` of `baton status --json`.
@@ -58,12 +59,12 @@ pub(super) fn assess(context: &ClusterContext, overview: &Overview) -> (Service,
     };
     let is_known = context.cluster.is_ok();
     let service = match overview.member(node) {
-        Some(member) if member.is_writable() && !matches!(member.access, Access::Failed(_)) => {
+        Some(member) if member.is_writable() && !matches!(member.access, Access::Failed(..)) => {
             serving(context, overview, member)
         }
         _ if is_known && !is_up(context, node) => Service::PrimaryLost,
         None => Service::PrimaryLost,
-        Some(member) if matches!(member.access, Access::Failed(_)) => Service::PrimaryUnreachable,
+        Some(member) if matches!(member.access, Access::Failed(..)) => Service::PrimaryUnreachable,
         // It rejects a login, so it is alive, and its monitor would fail if it were read-only.
         Some(member) if member.silence().is_some() => serving(context, overview, member),
         Some(_) => Service::PrimaryReadOnly,
@@ -91,7 +92,7 @@ fn writable(overview: &Overview) -> Vec<&str> {
 
 fn serving(context: &ClusterContext, overview: &Overview, primary: &Member) -> Service {
     let has_addresses = context.cluster.is_ok() && !context.addresses().is_empty();
-    if primary.has(ConditionKind::WritesLocked) || overview.waits_for_replicas(primary) {
+    if primary.has(Code::WritesLocked) || overview.waits_for_replicas(primary) {
         Service::CommitsBlocked
     } else if has_addresses && virtual_ips(context, &primary.node).is_empty() {
         Service::NoVirtualIp

@@ -8,6 +8,7 @@ use super::problems::ProblemKind;
 use super::service::Service;
 use super::snapshot::Snapshot;
 use super::summary::{Summary, summarize};
+use crate::code::Code;
 use crate::cluster::Tools;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::status::{Failure, Instance, Node, Status};
@@ -15,6 +16,8 @@ use crate::context::ClusterContext;
 use crate::mysql::admin::overview::tests::{Fault, healthy};
 use crate::mysql::admin::overview::{Access, ActionFailure, Cure, FailedAction, Hook, HookFailure, Overview};
 use crate::sys::deadline::Deadline;
+
+mod causes;
 
 const PAIR: &[&str] = &["n1", "n2"];
 const THREE: &[&str] = &["n1", "n2", "n3"];
@@ -227,6 +230,7 @@ fn failure(action: FailedAction, cure: Option<Cure>) -> Option<ActionFailure> {
     Some(ActionFailure {
         action,
         reason: format!("{} the end of the error", "long ".repeat(40)),
+        code: Code::Other,
         cure,
         attempts: 3,
     })

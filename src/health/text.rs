@@ -22,7 +22,7 @@ pub(crate) fn print(summary: &Summary) {
     let rows = summary.nodes.iter().map(cells);
     output::table(&std::iter::once(header).chain(rows).collect::<Vec<_>>());
     for row in &summary.nodes {
-        if let Some(backlog) = &row.backlog {
+        if let Some(backlog) = row.backlog.as_ref().filter(|_| row.replicating) {
             output::say("");
             output::say_wrapped(&format!("{}: ", row.node), &backlog::progress(backlog));
         }

@@ -12,6 +12,7 @@ use std::io::Write;
 use std::process::ExitCode;
 use std::time::Instant;
 
+use crate::code::Code;
 use crate::error::{Error, Result, seconds};
 use env::{Context, Env};
 use params::{Param, Strictness};
@@ -102,24 +103,27 @@ impl Action {
 pub(crate) struct Outcome {
     pub(crate) code: OcfCode,
     pub(crate) reason: Option<String>,
+    /// The identity of the reason, for `baton status`. Pacemaker does not get it.
+    pub(crate) problem: Code,
 }
 
 impl Outcome {
     pub(crate) const SUCCESS: Outcome = Outcome {
         code: OcfCode::Success,
         reason: None,
+        problem: Code::Other,
     };
 
     pub(crate) fn because(code: OcfCode, reason: impl Into<String>) -> Outcome {
         Outcome {
-            code,
             reason: Some(reason.into()),
+            ..Outcome::plain(code)
         }
     }
 
     /// An expected code that needs no explanation, such as "not running" of a probe.
     pub(crate) fn plain(code: OcfCode) -> Outcome {
-        Outcome { code, reason: None }
+        Outcome { code, ..Outcome::SUCCESS }
     }
 }
 

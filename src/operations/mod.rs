@@ -1,7 +1,6 @@
 //! Changes to a running cluster, one file per task. The command line and setup both use them.
 
 pub(crate) mod conflict;
-pub(crate) mod fence_test;
 pub(crate) mod loss;
 pub(crate) mod peer;
 pub(crate) mod rebuild;

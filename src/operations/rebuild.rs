@@ -193,7 +193,7 @@ fn plan(context: &ClusterContext, options: &Options, wanted_source: Option<&str>
         .iter()
         .find(|it| it.node != node && context.is_primary(&it.node));
     let both = overview.member(node).zip(primary);
-    let both = both.filter(|(member, primary)| member.silence().is_none() && primary.silence().is_none());
+    let both = both.filter(|(member, primary)| member.is_comparable() && primary.is_comparable());
     // What an interrupted rebuild has put aside, that server does not know.
     let both = both.filter(|_| reseed::is_whole(&context.resource, node));
     Ok(Answer::Yes(Plan {

@@ -5,13 +5,14 @@ use std::time::{Duration, Instant};
 
 use super::switchover::{self, carry_out, drain, plan};
 use super::{Answer, peer};
+use crate::code::Code;
 use crate::context::{self, ClusterContext, Standby};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::problems::Problem;
 use crate::health::summary::summarize;
 use crate::mysql::admin::options;
-use crate::mysql::admin::overview::{Condition, ConditionKind};
+use crate::mysql::admin::overview::{Condition};
 use crate::output::{self, confirm};
 use crate::platform::systemd;
 
@@ -149,7 +150,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         let overview = context.overview()?;
         // What its first monitors find may pass.
         let condition = overview.member(node).and_then(|member| member.condition.clone());
-        let is_catching_up = |condition: &Condition| is_dual && condition.kind == ConditionKind::Lagging;
+        let is_catching_up = |condition: &Condition| is_dual && condition.code == Code::Lagging;
         let condition = condition.filter(|it| answered.elapsed() > SETTLE && !is_catching_up(it));
         let works = context.is_primary(node) || !is_dual && overview.takes_part(node);
         Ok(works.then_some(None).or(condition.map(Some)))

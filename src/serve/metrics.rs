@@ -1,5 +1,6 @@
 //! The snapshot in Prometheus's text format. docs/http.md lists the metrics.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use serde::Serialize;
@@ -12,7 +13,7 @@ use crate::mysql::history;
 use crate::sys::clock;
 
 /// The kinds that `baton status` reports. Each has a sample, also if it is zero.
-const KINDS: [ProblemKind; 11] = [
+const KINDS: [ProblemKind; 12] = [
     ProblemKind::NodeOffline,
     ProblemKind::ServerDown,
     ProblemKind::ReplicaBroken,
@@ -23,6 +24,7 @@ const KINDS: [ProblemKind; 11] = [
     ProblemKind::Hook,
     ProblemKind::Maintenance,
     ProblemKind::Conflict,
+    ProblemKind::DataDiffers,
     ProblemKind::Other,
 ];
 
@@ -93,6 +95,11 @@ impl Metrics {
         );
         let counts = KINDS.map(|kind| (name(&kind), status.alarming().filter(|it| it.kind == kind).count()));
         self.labelled("problems", "Current problems of the cluster.", "kind", counts);
+        let mut codes: BTreeMap<String, usize> = BTreeMap::new();
+        for problem in status.problems.iter().chain(&status.notices) {
+            *codes.entry(problem.code.to_string()).or_default() += 1;
+        }
+        self.labelled("problems_by_code", "Current problems and notices of the cluster.", "code", codes);
     }
 
     fn node(&mut self, status: &Summary, row: &Row) {

@@ -30,6 +30,5 @@ pub(crate) use monitoring::{remove_alerts, set_alerts};
 pub(crate) use options::{AddOptions, SetupOptions};
 pub(crate) use profile::change_timing;
 pub(crate) use remove::{remove_all, remove_node};
-pub(crate) use spec::CA_FILE;
 pub(crate) use task::serve_task;
 pub(crate) use timing::Timing;

@@ -13,16 +13,14 @@ use super::vips::Vips;
 use crate::alerts::config::AlertConfig;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
+pub(crate) use crate::mysql::admin::provision::{ADMIN_PASSWORD_FILE, CA_FILE};
 
 pub(crate) const PASSWORD_FILE: &str = "/etc/baton/replication.password";
 /// Not `replica`: a server may have that user already, with a more specific host or a password that others depend on.
 pub(crate) const REPLICATION_USER: &str = "baton_replica";
 /// The agent's own account, so that root's password can change.
 pub(crate) const ADMIN_USER: &str = "baton_admin";
-pub(crate) const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";
 pub(crate) const CA_KEY_FILE: &str = "/etc/baton/ca.key";
-/// Under /etc/mysql, where AppArmor lets the server read.
-pub(crate) const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
 /// The name of the option file, beside the other settings, that differs between two primaries.
 pub(crate) const DUAL_PRIMARY_FILE: &str = "zz-baton-dual-primary.cnf";
 /// The environment file of baton-serve.service.

@@ -16,11 +16,13 @@ pub(crate) fn log_stamp() -> String {
 
 /// The time for records that other machines read, too: RFC 3339, UTC, whole seconds.
 pub(crate) fn utc_stamp() -> String {
-    let now = OffsetDateTime::now_utc();
-    now.replace_nanosecond(0)
-        .unwrap_or(now)
-        .format(&Rfc3339)
-        .unwrap_or_default()
+    stamp_of(unix_seconds())
+}
+
+/// The same for any time.
+pub(crate) fn stamp_of(unix_seconds: i64) -> String {
+    let at = OffsetDateTime::from_unix_timestamp(unix_seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH);
+    at.format(&Rfc3339).unwrap_or_default()
 }
 
 /// A stamp of [`utc_stamp`] for people of this place: `3 Aug 14:02`, with the year if it is another one.

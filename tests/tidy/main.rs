@@ -40,6 +40,8 @@ const PURE: [&str; 23] = [
     "src/platform/packages.rs",
     "src/setup/plan/",
 ];
+/// The part of the health model that examines this node.
+const LOCAL_CHECKS: &str = "src/health/readiness/local/";
 /// `sys::{` could hide any of them.
 const IMPURE: [&str; 16] = [
     "std::fs",
@@ -208,7 +210,9 @@ fn what_decides_reads_no_file_clock_network_or_environment() {
             "{pure} is gone: correct the list"
         );
     }
-    forbids(&IMPURE, |file| PURE.iter().any(|pure| file.path.starts_with(pure)));
+    forbids(&IMPURE, |file| {
+        PURE.iter().any(|pure| file.path.starts_with(pure)) && !file.path.starts_with(LOCAL_CHECKS)
+    });
 }
 
 #[test]

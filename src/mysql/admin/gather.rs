@@ -5,6 +5,7 @@ use std::net::UdpSocket;
 use std::time::{Duration, Instant};
 
 use super::overview::{Access, Member, Overview};
+use crate::code::Code;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::Host;
@@ -183,7 +184,7 @@ fn local(config: &Config, node: &str, patience: Duration) -> Member {
         (Err(_), Some(Ok(server))) => responding(config, node, server, || observe::remote(config, node, patience).ok()),
         (Err(_), Some(Err(error))) => silent(node, error.cause().to_string(), access(&error)),
         (Err(how), None) if refusal.is_some() => silent(node, how, Access::Open),
-        (Err(how), None) => silent(node, how.clone(), Access::Failed(how)),
+        (Err(how), None) => silent(node, how.clone(), Access::Failed(Code::ServerUnreachable, how)),
     };
     member.condition = refusal.as_ref().map(Reason::condition);
     member
@@ -205,7 +206,9 @@ fn as_peer(config: &Config, node: &str, patience: Duration) -> Option<Result<Ser
 fn access(error: &Error) -> Access {
     match error.cause() {
         cause @ Error::Sql { .. } => Access::Denied(cause.to_string()),
-        cause => Access::Failed(cause.to_string()),
+        cause @ Error::Tls { .. } => Access::Failed(Code::TlsFailed, cause.to_string()),
+        cause @ Error::TooManyConnections(_) => Access::Failed(Code::TooManyConnections, cause.to_string()),
+        cause => Access::Failed(Code::ServerUnreachable, cause.to_string()),
     }
 }
 

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::options;
-use super::overview::{Hook, Member, Overview};
+use super::overview::{Condition, Hook, Member, Overview};
+use crate::code::Code;
 use crate::cluster::configuration::Resource;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::mysql::agent::actions::validate;
 use crate::mysql::config;
 use crate::mysql::config::configured::Configured;
@@ -110,17 +111,15 @@ pub(crate) fn ignores_event_scheduler(resource: &Resource, own_name: &str) -> bo
 }
 
 impl Overview {
-    /// Settings that weaken the protection, by node; true where promotions cannot be proven.
-    pub(crate) fn weaknesses(&self) -> Vec<(&str, String, bool)> {
-        let weakness = |member: &Member| {
-            let server = member.server.as_ref().ok()?;
-            let reason = server.weakness(self.config.policy)?;
-            Some((reason.to_string(), server.gtid_problem().is_some()))
-        };
-        let members = self.members.iter();
-        members
-            .filter_map(|member| weakness(member).map(|(reason, gtids)| (member.node.as_str(), reason, gtids)))
-            .collect()
+    /// Settings that weaken the protection, by node.
+    pub(crate) fn weaknesses(&self) -> Vec<(&str, Condition)> {
+        let mut found = Vec::new();
+        for member in &self.members {
+            if let Some(reason) = member.server.as_ref().ok().and_then(|it| it.weakness(self.config.policy)) {
+                found.push((member.node.as_str(), reason.condition()));
+            }
+        }
+        found
     }
 
     /// Nodes whose servers have the same identity, and what that is. Neither can replicate from the other.
@@ -206,7 +205,7 @@ impl Overview {
     }
 
     /// What is wrong with the accounts of this node's server. Accounts are replicated: one server speaks for all.
-    pub(crate) fn accounts(&self, own_name: &str) -> Vec<String> {
+    pub(crate) fn accounts(&self, own_name: &str) -> Vec<(Code, String)> {
         let version = self.member(own_name).and_then(Member::version);
         let Some(version) = version else { return Vec::new() };
         let grant = || -> Result<Option<String>> {
@@ -219,9 +218,15 @@ impl Overview {
             let grant = account::missing_grant(&mut connection, version, duty)?;
             Ok(grant.map(|grant| format!("the agent's database account (admin_user) lacks privileges: {grant}")))
         };
-        let writers = validate::writing_accounts(&self.config).map(|reason| reason.map(|reason| reason.to_string()));
-        let told = |answer: Result<Option<String>>| answer.unwrap_or_else(|error: Error| Some(error.to_string()));
-        [grant(), writers].into_iter().filter_map(told).collect()
+        let mut found = Vec::new();
+        if let Some(text) = grant().unwrap_or_else(|error| Some(error.to_string())) {
+            found.push((Code::MissingPrivileges, text));
+        }
+        match validate::writing_accounts(&self.config) {
+            Ok(reason) => found.extend(reason.map(|reason| (reason.code(), reason.to_string()))),
+            Err(error) => found.push((Code::AgentError, error.to_string())),
+        }
+        found
     }
 
     /// Tables that a crash may damage, in the data of this node. The others have the same.

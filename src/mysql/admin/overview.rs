@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::code::Code;
 use crate::error::Error;
 use crate::mysql::config::Config;
 use crate::mysql::decide::monitor::{Prospect, may_take_over};
@@ -12,7 +13,7 @@ use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
 use crate::mysql::state::{AckerStatus, Epoch, Link, RelayLog, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
-    ActionFailure, Backlog, Condition, ConditionKind, Cure, DiskUsage, FailedAction, Hook, HookFailure,
+    ActionFailure, Backlog, Condition, Cure, DiskUsage, FailedAction, Hook, HookFailure,
     LongTransaction, Notices,
 };
 
@@ -52,8 +53,8 @@ pub(crate) enum Access {
     Open,
     /// The server is alive and rejects the replication account.
     Denied(String),
-    /// It is down, hung, unreachable or out of connections.
-    Failed(String),
+    /// It is down, hung, unreachable or out of connections, or TLS fails.
+    Failed(Code, String),
 }
 
 impl Overview {
@@ -90,9 +91,9 @@ impl Overview {
             .iter()
             .filter(|member| !lost.contains(&member.node.as_str()));
         // An agent that cannot log in neither promotes its server nor reports its position.
-        let (locked_out, others): (Vec<&Member>, _) = left.clone().partition(|it| it.has(ConditionKind::AdminRefused));
+        let (locked_out, others): (Vec<&Member>, _) = left.clone().partition(|it| it.has(Code::AdminRefused));
         let candidates: Vec<Candidate<'a>> = others.into_iter().filter_map(Member::candidate).collect();
-        let silent = left.filter(|member| member.server.is_err() || member.has(ConditionKind::AdminRefused));
+        let silent = left.filter(|member| member.server.is_err() || member.has(Code::AdminRefused));
         let silent: Vec<String> = silent.map(|member| member.node.clone()).collect();
         let decide = |candidate: &Candidate<'a>| {
             if let Some(problem) = &self.unreadable {
@@ -167,7 +168,7 @@ impl Overview {
             Ok(server) => primary.stalled || server.semi_sync.clients < server.semi_sync.waits_for(),
             Err(_) => {
                 let is_required = self.epoch.as_ref().is_some_and(|epoch| epoch.required > 0);
-                is_required && primary.has(ConditionKind::TooFewReplicas)
+                is_required && primary.has(Code::TooFewReplicas)
             }
         }
     }
@@ -224,14 +225,18 @@ impl Overview {
         format!("{} --host={host} --port={port} --user={user} --password", self.client())
     }
 
-    /// How many transactions `member` has not executed yet, compared with `primary`.
+    /// How many transactions `member` has not executed yet, compared with `primary`. None if their histories have diverged: MariaDB's
+    /// sequence numbers then count different transactions.
     pub(crate) fn distance(member: &Member, primary: &Member) -> Option<u64> {
-        let (member, primary) = (member.server.as_ref().ok()?, primary.server.as_ref().ok()?);
-        Some(member.gtids.distance_to(&primary.gtids))
+        let (own, theirs) = (member.server.as_ref().ok()?, primary.server.as_ref().ok()?);
+        (!member.needs_rebuild()).then(|| own.gtids.distance_to(&theirs.gtids))
     }
 
-    /// What `member` has and `other` lacks; none where both have the same, or one does not answer.
+    /// What `member` has and `other` lacks; none where both have the same, or they cannot be compared.
     pub(crate) fn surplus(member: &Member, other: &Member) -> Option<Position> {
+        if !member.is_comparable() {
+            return None;
+        }
         let (member, other) = (member.server.as_ref().ok()?, other.server.as_ref().ok()?);
         Some(other.gtids.lacks(&member.gtids)).filter(|lacking| !lacking.is_empty())
     }
@@ -241,6 +246,11 @@ impl Member {
     /// Why the server cannot be asked.
     pub(crate) fn silence(&self) -> Option<&str> {
         self.server.as_ref().err().map(String::as_str)
+    }
+
+    /// Whether its GTIDs are known, and name the same transactions as the primary's. After `RESET MASTER` they do not.
+    pub(crate) fn is_comparable(&self) -> bool {
+        self.server.is_ok() && !self.has(Code::GtidsReset) && !self.has(Code::NoGtidPosition)
     }
 
     /// Whether applications can write.
@@ -293,8 +303,8 @@ impl Member {
         self.cure() == Some(Cure::Rebuild)
     }
 
-    pub(crate) fn has(&self, kind: ConditionKind) -> bool {
-        self.condition.as_ref().is_some_and(|condition| condition.kind == kind)
+    pub(crate) fn has(&self, code: Code) -> bool {
+        self.condition.as_ref().is_some_and(|condition| condition.code == code)
     }
 
     pub(crate) fn failure_of(&self, action: FailedAction) -> Option<&ActionFailure> {
@@ -315,7 +325,7 @@ impl Member {
 
     /// How old the transaction is that this replica executes now.
     pub(crate) fn lag(&self) -> Option<Duration> {
-        self.link()?.lag
+        self.link().filter(|_| !self.is_quarantined())?.lag
     }
 
     pub(crate) fn is_quarantined(&self) -> bool {

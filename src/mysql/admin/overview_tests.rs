@@ -22,6 +22,7 @@ pub(crate) enum Fault {
     NoSemiSyncClient,
     /// The agent of commit 962509e, on MySQL.
     OldAgent,
+    Quarantined,
     ReadOnly,
     /// Seen from another node.
     Silent,
@@ -89,6 +90,7 @@ impl Member {
                 let noted = self.status.as_mut().unwrap().acker.relay_log.as_mut();
                 noted.unwrap().marks = [0].into();
             }
+            (Fault::Quarantined, _) => self.condition = Some(Reason::OlderGeneration.condition()),
             (Fault::ReadOnly, _) => server.read_only = true,
             (Fault::ApplierFailed, Some(link)) => {
                 (link.applier, link.applier_error) = (Thread::Stopped, error(1062, "Duplicate entry"));

@@ -32,6 +32,9 @@ pub(crate) use certificate::OwnCertificate;
 pub(crate) use discovery::{discover, running_server};
 pub(crate) use survey::ServerSettings;
 
+/// Under /etc/mysql, where AppArmor lets the server read.
+pub(crate) const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
+pub(crate) const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";
 const ASK: Duration = Duration::from_secs(10);
 /// The directories of a server without data. Some packages also create an empty `test`.
 const SYSTEM: [&str; 5] = ["mysql", "performance_schema", "sys", "baton", "lost+found"];

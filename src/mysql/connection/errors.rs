@@ -3,6 +3,8 @@
 use std::io::ErrorKind;
 
 use mysql::DriverError;
+use mysql::error::tls::TlsError;
+use rustls::CertificateError as Certificate;
 
 use super::Address;
 use crate::error::Error;
@@ -29,7 +31,7 @@ pub(super) fn classify(error: mysql::Error, shown: &str, address: &Address) -> E
         error if is_timeout(&error) => silent(address, shown),
         error if is_tls(&error) => Error::Tls {
             address: address.to_string(),
-            message: format!("{shown}: {error}"),
+            message: format!("{shown}: {}", tls_cause(&error)),
         },
         // The driver's error is only that it could not bind for the other address family.
         mysql::Error::DriverError(DriverError::CouldNotConnect(_))
@@ -40,16 +42,51 @@ pub(super) fn classify(error: mysql::Error, shown: &str, address: &Address) -> E
                 message: format!("{shown}: no address of this host accepts the connection"),
             }
         }
-        // Its own form is one for developers.
-        mysql::Error::DriverError(error) => Error::Connection {
-            address: address.to_string(),
-            message: format!("{shown}: {error}"),
-        },
         other => Error::Connection {
             address: address.to_string(),
-            message: format!("{shown}: {other}"),
+            message: format!("{shown}: {}", connection_cause(&other)),
         },
     }
+}
+
+fn connection_cause(error: &mysql::Error) -> String {
+    let kind = match error {
+        mysql::Error::DriverError(DriverError::CouldNotConnect(Some((_, _, kind)))) => *kind,
+        mysql::Error::DriverError(DriverError::ConnectTimeout) => ErrorKind::TimedOut,
+        mysql::Error::DriverError(other) => return other.to_string(),
+        other => match io_error(other) {
+            Some(cause) => cause.kind(),
+            None => return format!("the reply is not valid in the MySQL protocol ({other})"),
+        },
+    };
+    let cause = match kind {
+        ErrorKind::ConnectionRefused | ErrorKind::NotFound => "no server is listening",
+        ErrorKind::TimedOut => "no reply: the host is down, or a firewall drops the packets",
+        ErrorKind::HostUnreachable | ErrorKind::NetworkUnreachable => "there is no route to the host",
+        ErrorKind::PermissionDenied => "a firewall rule or the socket's permissions forbid the connection",
+        _ => "the connection was closed",
+    };
+    cause.to_owned()
+}
+
+fn tls_cause(error: &mysql::Error) -> String {
+    let cause = match error {
+        mysql::Error::TlsError(TlsError::Tls(cause)) => Some(cause),
+        other => io_error(other).and_then(|error| error.get_ref()?.downcast_ref()),
+    };
+    let defect = match cause {
+        Some(rustls::Error::InvalidCertificate(defect)) => defect,
+        Some(other) => return format!("the TLS handshake failed ({other})"),
+        None => return format!("the TLS files in the resource's parameters are not usable ({error})"),
+    };
+    let defect = match defect {
+        Certificate::Expired | Certificate::ExpiredContext { .. } => "has expired",
+        Certificate::NotValidYet | Certificate::NotValidYetContext { .. } => "is not valid yet: check the clocks",
+        Certificate::NotValidForName | Certificate::NotValidForNameContext { .. } => "is for another host name",
+        Certificate::UnknownIssuer | Certificate::BadSignature => "is not signed by the CA in replication_ssl_ca",
+        other => &format!("is not valid ({other})"),
+    };
+    format!("the server's TLS certificate {defect}")
 }
 
 /// A password is used exactly as it is in its file, where some characters are hard to see.
@@ -98,6 +135,23 @@ fn is_tls(error: &mysql::Error) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn causes_are_in_plain_words() {
+        let unconnected = |kind| DriverError::CouldNotConnect(Some((String::new(), "(os error 1)".to_owned(), kind)));
+        let certificate = |defect| std::io::Error::other(rustls::Error::InvalidCertificate(defect));
+        for (error, words) in [
+            (unconnected(ErrorKind::ConnectionRefused).into(), "no server is listening"),
+            (unconnected(ErrorKind::HostUnreachable).into(), "no route to the host"),
+            (DriverError::ConnectTimeout.into(), "a firewall drops the packets"),
+            (std::io::Error::from(ErrorKind::BrokenPipe).into(), "connection was closed"),
+            (certificate(Certificate::Expired).into(), "certificate has expired"),
+            (certificate(Certificate::UnknownIssuer).into(), "in replication_ssl_ca"),
+        ] {
+            let text = classify(error, "connecting", &Address::Socket("/run/x.sock".into())).to_string();
+            assert!(text.ends_with(words), "{text}");
+        }
+    }
 
     #[test]
     fn a_full_server_is_told_from_a_dead_one() {

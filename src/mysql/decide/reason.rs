@@ -6,8 +6,9 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use crate::code::Code;
 use crate::mysql::gtid::Position;
-use crate::mysql::state::{Condition, ConditionKind, Cure, NO_FALLBACK_MS, ThreadError};
+use crate::mysql::state::{Condition, Cure, NO_FALLBACK_MS, ThreadError};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Reason {
@@ -155,8 +156,8 @@ pub(crate) enum Reason {
     OlderGeneration,
     /// The primary with which this node was compared is away.
     #[error(
-        "quarantined since the last comparison with a primary: see this node's log for the reason; it is compared \
-         again as soon as there is a primary"
+        "quarantined since the last comparison with a primary: see this node's log for the reason; the next \
+         monitor that finds a primary compares it again"
     )]
     Quarantined,
 
@@ -265,16 +266,61 @@ impl Reason {
             reason: self.to_string(),
             quarantined: self.quarantines(),
             cure: self.cure(),
-            kind: match self {
-                Reason::AgentRefused(_) => ConditionKind::AdminRefused,
-                Reason::ApplierBlocked(_) => ConditionKind::ApplierBlocked,
-                Reason::DiskFull(_) => ConditionKind::DiskFull,
-                Reason::Lagging(_) => ConditionKind::Lagging,
-                Reason::ReceiverFailed(_) => ConditionKind::ReceiverFailed,
-                Reason::Alone(_) | Reason::TooFewAckers { .. } => ConditionKind::TooFewReplicas,
-                Reason::WritesLocked => ConditionKind::WritesLocked,
-                _ => ConditionKind::Other,
-            },
+            code: self.code(),
+        }
+    }
+
+    pub(crate) fn code(&self) -> Code {
+        match self {
+            Reason::Mistake(_) => Code::InvalidParameter,
+            Reason::NotAnswering(_) => Code::ServerHung,
+            Reason::AgentRefused(_) => Code::AdminRefused,
+            Reason::WritableReplica | Reason::HasSuccessor { .. } | Reason::AdministratorsMayWrite => Code::WritableReplica,
+            Reason::ReadOnlyPrimary => Code::ReadOnlyPrimary,
+            Reason::DiskStuck(_) => Code::DiskStuck,
+            Reason::DiskFull(_) => Code::DiskFull,
+            Reason::DiskUntested(_) => Code::DiskUntested,
+            Reason::WritesLocked => Code::WritesLocked,
+            Reason::Outdated(_) => Code::RestartNeeded,
+            Reason::MissingGtidSetting(_) => Code::GtidSettings,
+            Reason::NotDurable(_) => Code::NotDurable,
+            Reason::MayWrite(_) => Code::PrivilegedAccounts,
+            Reason::AccountsUnchecked => Code::MissingPrivileges,
+            Reason::CannotPing(_) => Code::NoConnectivity,
+            Reason::TooFewAckers { .. } | Reason::Alone(_) => Code::TooFewReplicas,
+            Reason::SemiSyncChanged => Code::SemiSyncChanged,
+            Reason::NoSemiSync => Code::NoSemiSync,
+            Reason::ReceiverFailed(_) => Code::ReceiverFailed,
+            Reason::ApplierFailed(_) => Code::ApplierFailed,
+            Reason::ReplicationStopped => Code::ReplicationStopped,
+            Reason::Lagging(_) => Code::Lagging,
+            Reason::ApplierBlocked(_) => Code::ApplierBlocked,
+            Reason::Filtered(_) => Code::Filtered,
+            Reason::Skipped(_) => Code::SkippedTransactions,
+            Reason::CannotFollow { .. } | Reason::NotConnected { .. } => Code::CannotFollow,
+            Reason::WrittenOnReplica { .. } => Code::ErrantTransactions,
+            Reason::AheadOfPrimary { .. } | Reason::ReceivedBeyondPrimary { .. } | Reason::Diverged { .. } => Code::Diverged,
+            Reason::DamagedTables => Code::DamagedTables,
+            Reason::LostOwnTransactions(_) | Reason::CannotFetchOwn(_) => Code::LostOwnTransactions,
+            Reason::NoPosition(_) => Code::NoGtidPosition,
+            Reason::GtidsReset | Reason::OlderGeneration => Code::GtidsReset,
+            Reason::Quarantined => Code::Quarantined,
+            Reason::NotAnnounced => Code::NotAnnounced,
+            Reason::OtherPrimary(_) => Code::OtherPrimary,
+            Reason::FormerPrimaryServes(_) => Code::FormerPrimaryWritable,
+            Reason::NoReport { .. } => Code::NoReport,
+            Reason::BetterSurvivor(_) => Code::BetterSurvivor,
+            Reason::Vetoed(_) => Code::Vetoed,
+            Reason::StillExecuting(_) => Code::ApplyingBacklog,
+            Reason::NotProven { .. } | Reason::OlderThanEpoch { .. } | Reason::AckerIncomplete { .. } => Code::NotProven,
+            Reason::EpochReverted { .. } => Code::EpochReverted,
+            Reason::EpochForgotten { .. } => Code::EpochMissing,
+            Reason::SurvivorStuck { .. } => Code::SurvivorStuck,
+            Reason::StoppedWithBacklog(_) => Code::UnappliedRelayLog,
+            Reason::BacklogDeleted(_) => Code::RelayLogDeleted,
+            Reason::PrimaryIncomplete { .. } => Code::PrimaryIncomplete,
+            Reason::Unasked { .. } => Code::AgentError,
+            Reason::AndCannotFollow { reason, .. } => reason.code(),
         }
     }
 

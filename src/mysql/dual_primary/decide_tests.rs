@@ -2,10 +2,11 @@ use std::time::Duration;
 
 use super::decide::*;
 use super::diagnose::diagnose;
+use crate::code::Code;
 use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::decide::tests::{gtids, list, server};
 use crate::mysql::node::Settings;
-use crate::mysql::state::{ConditionKind, Cure, Disk, Server, Thread, ThreadError};
+use crate::mysql::state::{Cure, Disk, Server, Thread, ThreadError};
 
 /// Writable, and waiting for a connected peer.
 fn paired() -> Server {
@@ -154,7 +155,7 @@ fn a_conflict_stays_until_it_is_repaired_or_the_peer_is_rebuilt() {
     for code in [1062, 1032] {
         let stuck = view(in_conflict(code), running(peer_with("0-1-6")));
         assert_eq!(next_step(&stuck), None);
-        assert_eq!(diagnose(&stuck).unwrap().kind, ConditionKind::Conflict);
+        assert_eq!(diagnose(&stuck).unwrap().code, Code::Conflict);
         let rebuilt = view(in_conflict(code), running(peer_with("0-1-5")));
         assert_eq!(next_step(&rebuilt), Some(Step::Attach));
     }

@@ -1,15 +1,19 @@
 //! What is wrong with a node: pure functions.
 
 use super::decide::{Peer, View};
+use crate::code::Code;
 use crate::mysql::decide::reason::Reason;
-use crate::mysql::state::{Condition, ConditionKind, Cure, Link, Server, Thread};
+use crate::mysql::state::{Condition, Cure, Link, Server, Thread};
 
-pub(super) fn condition(kind: ConditionKind, cure: Option<Cure>, reason: String) -> Condition {
+/// A replicated row has a column of another type (MariaDB, then MySQL), or its table does not exist.
+const SCHEMA_CONFLICTS: [u32; 3] = [1677, 13146, 1146];
+
+pub(super) fn condition(code: Code, cure: Option<Cure>, reason: String) -> Condition {
     Condition {
         reason,
         quarantined: false,
         cure,
-        kind,
+        code,
     }
 }
 
@@ -32,14 +36,14 @@ pub(super) fn diagnose(view: &View) -> Option<Condition> {
     {
         return Some(problem);
     }
-    let (kind, cure, reason) = match &view.peer {
+    let (code, cure, reason) = match &view.peer {
         Peer::Stopped if !server.read_only => (
-            ConditionKind::TooFewReplicas,
+            Code::TooFewReplicas,
             None,
             format!("{name} is down, so the latest commits exist only on this node"),
         ),
         Peer::Stopped => (
-            ConditionKind::Other,
+            Code::NotProven,
             Some(Cure::AcceptLoss),
             format!(
                 "this node stays read-only, because {name} may have committed transactions that it lacks: start {name}. If \
@@ -47,28 +51,28 @@ pub(super) fn diagnose(view: &View) -> Option<Condition> {
             ),
         ),
         Peer::Lost if !server.waits_for_peer() => (
-            ConditionKind::TooFewReplicas,
+            Code::TooFewReplicas,
             None,
             format!("{name} is joining the cluster, or is lost and not fenced yet"),
         ),
         Peer::Lost => (
-            ConditionKind::TooFewReplicas,
+            Code::TooFewReplicas,
             None,
             format!("this node cannot continue alone until {name} is fenced"),
         ),
         Peer::Unreachable { error, .. } => (
-            ConditionKind::ReceiverFailed,
+            Code::ReceiverFailed,
             None,
             format!("this node cannot reach the server on {name}: {error}"),
         ),
         Peer::Running(peer) => return beside_running_peer(view, peer),
     };
-    Some(condition(kind, cure, reason))
+    Some(condition(code, cure, reason))
 }
 
 pub(super) fn misconfigured(problem: &str) -> Condition {
     let reason = format!("{problem}: correct it with SET GLOBAL and in the option file (see docs/dual-primary.md)");
-    condition(ConditionKind::Other, None, reason)
+    condition(Code::UnsafeSettings, None, reason)
 }
 
 fn applier_problem(link: &Link, server: &Server, name: &str) -> Option<Condition> {
@@ -77,22 +81,25 @@ fn applier_problem(link: &Link, server: &Server, name: &str) -> Option<Condition
             "write conflict: nothing from {name} is applied until it is resolved: error {}: {}",
             error.code, error.text
         );
-        return Some(condition(ConditionKind::Conflict, None, reason));
+        return Some(condition(Code::Conflict, None, reason));
     }
     if link.applier != Thread::Stopped {
         return None;
     }
     Some(match &link.applier_error {
+        Some(error) if SCHEMA_CONFLICTS.contains(&error.code) => {
+            let reason = format!(
+                "a schema change has crossed the writes of {name}, whose rows no longer fit the table: error {}: {}",
+                error.code, error.text
+            );
+            condition(Code::SchemaConflict, Some(Cure::Rebuild), reason)
+        }
         Some(error) => {
             let reason = format!(
                 "this node cannot apply a transaction from {name}: error {}: {}",
                 error.code, error.text
             );
-            condition(
-                ConditionKind::Other,
-                (!error.may_pass()).then_some(Cure::Rebuild),
-                reason,
-            )
+            condition(Code::ApplierFailed, (!error.may_pass()).then_some(Cure::Rebuild), reason)
         }
         None if link.receiver == Thread::Stopped => return None,
         None => Reason::ReplicationStopped.condition(),
@@ -108,28 +115,28 @@ fn beside_running_peer(view: &View, peer: &Server) -> Option<Condition> {
     if let Some(error) = link.and_then(|link| link.receiver_error.clone()) {
         return Some(Reason::ReceiverFailed(error).condition());
     }
-    let (kind, reason) = if server.read_only && !view.is_caught_up {
+    let (code, reason) = if server.read_only && !view.is_caught_up {
         (
-            ConditionKind::Lagging,
+            Code::Lagging,
             format!("this node is read-only until it has caught up with {name}"),
         )
     } else if server.read_only {
         (
-            ConditionKind::Lagging,
+            Code::Lagging,
             format!("this node is read-only until {name} replicates from it semi-synchronously"),
         )
     } else if !server.waits_for_peer() {
         (
-            ConditionKind::TooFewReplicas,
+            Code::TooFewReplicas,
             format!("commits do not wait for {name} until it has caught up"),
         )
     } else if server.semi_sync.clients == 0 {
         (
-            ConditionKind::TooFewReplicas,
+            Code::TooFewReplicas,
             format!("commits are waiting for {name} to connect"),
         )
     } else {
         return None;
     };
-    Some(condition(kind, None, reason))
+    Some(condition(code, None, reason))
 }

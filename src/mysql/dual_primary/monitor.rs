@@ -6,9 +6,10 @@ use super::decide::{self, Peer, Step, View, blocks_peer, must_give_way, must_lea
 use super::diagnose::{self, diagnose};
 use super::node::Node;
 use super::observe;
+use crate::code::Code;
 use crate::error::Result;
 use crate::mysql::decide::reason::Reason;
-use crate::mysql::state::{Answer, Condition, ConditionKind, Disk, Seen, Server};
+use crate::mysql::state::{Answer, Condition, Disk, Seen, Server};
 use crate::ocf::{OcfCode, Outcome, log};
 
 /// No further step begins after this time: the next monitor continues.
@@ -37,7 +38,7 @@ pub(crate) fn run(node: &Node<'_>) -> Result<Outcome> {
         Seen::Running(_, Answer::Refused(how)) => Finding::Works(Some(Reason::AgentRefused(how).condition())),
         // A restart would not repair Pacemaker's tools or the network.
         Seen::Running(_, Answer::Server(server)) => attend(node, *server).unwrap_or_else(|error| {
-            Finding::Works(Some(diagnose::condition(ConditionKind::Other, None, error.to_string())))
+            Finding::Works(Some(diagnose::condition(Code::AgentError, None, error.to_string())))
         }),
     };
     let condition = match finding {
@@ -116,7 +117,7 @@ fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
 fn weakness(node: &Node<'_>, server: &Server) -> Option<Condition> {
     if let Some(winner) = node.pair.unfinished_repair() {
         let reason = format!("`baton repair --keep {winner}` is running, or was interrupted and must be repeated");
-        return Some(diagnose::condition(ConditionKind::Other, None, reason));
+        return Some(diagnose::condition(Code::RepairUnfinished, None, reason));
     }
     let policy = node.resource.config.policy;
     let lag = server.link.as_ref().and_then(|link| link.lag);

@@ -32,7 +32,8 @@ use super::dialect::{self, Family, Product};
 use super::node::ClusterState;
 use super::server::tables::{self, Table};
 use super::server::{connect, daemon, launch, owner};
-use super::state::{Condition, ConditionKind, Cure};
+use super::state::{Condition, Cure};
+use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::ocf::env::{Context, Env};
@@ -185,7 +186,7 @@ pub(crate) fn replace(
         reason,
         quarantined: false,
         cure,
-        kind: ConditionKind::Other,
+        code: Code::Rebuilding,
     };
     let begun = format!("is being rebuilt from {from}, or the rebuild was interrupted");
     say(&context, &config, Some(condition(begun, Some(Cure::Rebuild))));

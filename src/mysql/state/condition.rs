@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::code::Code;
+
 /// The problem that the last monitor found.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Condition {
@@ -9,26 +11,9 @@ pub(crate) struct Condition {
     pub(crate) quarantined: bool,
     #[serde(default)]
     pub(crate) cure: Option<Cure>,
-    #[serde(default)]
-    pub(crate) kind: ConditionKind,
-}
-
-/// The conditions that the health model treats specially.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum ConditionKind {
-    AdminRefused,
-    ApplierBlocked,
-    Conflict,
-    DiskFull,
-    Lagging,
-    ReceiverFailed,
-    TooFewReplicas,
-    WritesLocked,
-    /// Also every condition of an older release, and any kind that a newer one adds.
-    #[default]
-    #[serde(other)]
-    Other,
+    /// Earlier releases know some of the codes under this name, and read the others as `other`.
+    #[serde(default, rename = "kind")]
+    pub(crate) code: Code,
 }
 
 /// The command that fixes a node.
@@ -50,6 +35,8 @@ pub(crate) enum Cure {
 pub(crate) struct ActionFailure {
     pub(crate) action: FailedAction,
     pub(crate) reason: String,
+    #[serde(default)]
+    pub(crate) code: Code,
     pub(crate) cure: Option<Cure>,
     /// How many times in a row this action has failed.
     pub(crate) attempts: u32,
@@ -71,7 +58,7 @@ mod tests {
         for kind in ["", r#","kind":"not-invented-yet""#] {
             let json = format!(r#"{{"reason":"x","quarantined":false,"cure":null{kind}}}"#);
             let condition: Condition = serde_json::from_str(&json).unwrap();
-            assert_eq!(condition.kind, ConditionKind::Other);
+            assert_eq!(condition.code, Code::Other);
         }
     }
 }

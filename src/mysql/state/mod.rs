@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use super::gtid::{GtidState, Position};
 use crate::sys::process::Process;
 pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
-pub(crate) use condition::{ActionFailure, Condition, ConditionKind, Cure, FailedAction};
+pub(crate) use condition::{ActionFailure, Condition, Cure, FailedAction};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};
 pub(crate) use hooks::{Hook, HookFailure};
 pub(crate) use notices::{DiskUsage, Notices, StoppedEvent};

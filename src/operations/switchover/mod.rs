@@ -148,7 +148,7 @@ fn obstacle(
             "the constraint {id} forbids that (to remove it: crm configure delete {id})"
         ));
     }
-    if let Access::Denied(error) | Access::Failed(error) = &member.access {
+    if let Access::Denied(error) | Access::Failed(_, error) = &member.access {
         return Some(format!("the other nodes cannot log in there to replicate ({error})"));
     }
     if let Some(obstacle) = candidate.and_then(|candidate| candidate.obstacle.clone()) {

@@ -58,7 +58,10 @@ fn promote(resource: &Resource<'_>) -> Result<Outcome> {
     match ruling {
         Ruling::AlreadyPrimary => {}
         Ruling::Refused(reason) => {
-            return Ok(Outcome::because(OcfCode::ErrGeneric, format!("not promoted: {reason}")));
+            return Ok(Outcome {
+                problem: reason.code(),
+                ..Outcome::because(OcfCode::ErrGeneric, format!("not promoted: {reason}"))
+            });
         }
         Ruling::Allowed(proof) => log::phase("open", || open(resource, database.as_mut(), &candidacy, proof))?,
     }

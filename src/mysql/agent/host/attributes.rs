@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 
 use super::Host;
+use crate::code::Code;
 use crate::error::Result;
 use crate::mysql::node::ClusterState;
-use crate::mysql::state::{Condition, ConditionKind, Cure, format};
+use crate::mysql::state::{Condition, Cure, format};
 use crate::ocf::log;
 
 #[derive(Clone, PartialEq, Eq)]
@@ -27,7 +28,7 @@ pub(super) fn needing_repair(problem: &str, other: Option<&Condition>) -> Condit
         },
         quarantined: other.is_some_and(|other| other.quarantined),
         cure: Some(Cure::Repair),
-        kind: ConditionKind::Other,
+        code: Code::UnreadableState,
     }
 }
 

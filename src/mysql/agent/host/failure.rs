@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::Host;
 use super::cluster::json;
+use crate::code::Code;
 use crate::error::{Error, Result};
 use crate::mysql::node::Store;
 use crate::mysql::state::{ActionFailure, Cure, FailedAction, format};
@@ -23,11 +24,11 @@ impl Host<'_> {
             Ok(outcome) if outcome.code == OcfCode::Success => self.withdraw_failure(),
             Ok(outcome) => {
                 let code = format!("the agent exited with code {}", outcome.code.number());
-                self.publish_failure(action, outcome.reason.clone().unwrap_or(code), None)
+                self.publish_failure(action, outcome.problem, outcome.reason.clone().unwrap_or(code), None)
             }
             Err(error) => {
                 let needs_rebuild = matches!(error.cause(), Error::NeedsRebuild(_));
-                self.publish_failure(action, error.to_string(), needs_rebuild.then_some(Cure::Rebuild))
+                self.publish_failure(action, Code::Other, error.to_string(), needs_rebuild.then_some(Cure::Rebuild))
             }
         };
         if let Err(error) = noted {
@@ -50,7 +51,7 @@ impl Host<'_> {
         Ok(self.attributes(&self.fact(FAILURE))?.into_iter().collect())
     }
 
-    fn publish_failure(&self, action: FailedAction, reason: String, cure: Option<Cure>) -> Result<()> {
+    fn publish_failure(&self, action: FailedAction, code: Code, reason: String, cure: Option<Cure>) -> Result<()> {
         let previous = files::read(&self.mark(FAILURE))?.and_then(|text| format::value::<ActionFailure>(text).ok());
         let attempts = match previous {
             Some(previous) if previous.action == action => previous.attempts.saturating_add(1),
@@ -59,6 +60,7 @@ impl Host<'_> {
         let text = json(&format::versioned(&ActionFailure {
             action,
             reason,
+            code,
             cure,
             attempts,
         }))?;

@@ -2,6 +2,7 @@
 
 use super::Seen;
 use super::finding::Finding;
+use crate::code::Code;
 use crate::cluster::configuration::{Constraint, Resource, writable_attribute};
 use crate::context::{ClusterContext, is_address};
 
@@ -19,7 +20,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
             "virtual IP {ip} ({id}) is not colocated with the primary: clients may reach a replica, or no server at \
              all"
         );
-        Finding::critical(text).next(super::finding::typed(&create(&placement(&context.resource, &address))))
+        Finding::critical(Code::VipPlacement, text).next(super::finding::typed(&create(&placement(&context.resource, &address))))
     });
     // Without promotions, the location rule keeps an address from starting early.
     let ordered = following.iter().filter(|_| !context.resource.is_dual_primary());
@@ -88,7 +89,7 @@ fn order(context: &ClusterContext, address: &Resource) -> Option<Finding> {
              then=\"{}\" then-action=\"start\"/>",
             context.resource.top, address.top
         );
-        return Some(Finding::degraded(text).fix(&create(&xml)));
+        return Some(Finding::degraded(Code::VipPlacement, text).fix(&create(&xml)));
     };
     // A set of resources has no kind that a single command could change.
     let is_mandatory = order.get("then").is_some() && !["Optional", "Serialize"].contains(&order.text("kind"));
@@ -97,7 +98,7 @@ fn order(context: &ClusterContext, address: &Resource) -> Option<Finding> {
     );
     let xml = format!("<rsc_order id=\"{}\" kind=\"Optional\"/>", order.text("id"));
     let fix = ["cibadmin", "--modify", "--scope", "constraints", "--xml-text", &xml];
-    is_mandatory.then(|| Finding::degraded(text).fix(&fix))
+    is_mandatory.then(|| Finding::degraded(Code::VipPlacement, text).fix(&fix))
 }
 
 fn create(xml: &str) -> Vec<String> {

@@ -1,6 +1,7 @@
 //! Whether this node's server has the current replication defaults.
 
-use super::finding::Finding;
+use super::Finding;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::tuning::{FILE, Tuning};
 
@@ -21,9 +22,9 @@ pub(super) fn check(context: &ClusterContext) -> Option<Finding> {
         let text = format!("the server was started before {FILE} was written");
         return tuning
             .needs_restart()
-            .then(|| Finding::degraded(text).next("baton restart"));
+            .then(|| Finding::degraded(Code::RestartNeeded, text).next("baton restart"));
     }
-    let finding = Finding::degraded(problems.join("; "));
+    let finding = Finding::degraded(Code::Tuning, problems.join("; "));
     if tuning.can_write() {
         Some(finding.fix(&["baton", "tune", "--resource", &context.resource.id]))
     } else {

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Seen;
-use super::fencing_levels;
+use super::{fence_test, fencing_levels};
 use super::finding::Finding;
+use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::cluster::fencing::{WATCHDOG_AGENT, connectivity_check};
 use crate::cluster::xml::Element;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
-use crate::operations::fence_test;
 use crate::sys::deadline::Deadline;
 
 /// A device may have to be asked which nodes it knows.
@@ -56,7 +56,7 @@ impl Fencing {
     }
 
     /// Keeps the successes in Pacemaker's history for after a restart of the cluster. A failure only costs another test.
-    pub(super) fn remember_tests(&self, context: &ClusterContext) {
+    pub(crate) fn remember_tests(&self, context: &ClusterContext) {
         let devices = self.devices.iter().flat_map(|(_, devices)| devices);
         let proven: BTreeSet<String> = devices.filter(|device| self.has_proven(device)).cloned().collect();
         let _ = fence_test::remember(context, &Vec::from_iter(proven), Deadline::after(ASK));
@@ -100,7 +100,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     if let Some(name) = switch.into_iter().find(|name| option(name) == Some("false")) {
         let text = "fencing is disabled: after a network partition, nothing prevents each side from having its own \
                     primary (split-brain)";
-        return vec![Finding::critical(text).next(format!("crm_attribute --name {name} --delete"))];
+        return vec![Finding::critical(Code::NoFencing, text).next(format!("crm_attribute --name {name} --delete"))];
     }
     let mut resources = context.configuration.resources();
     resources.retain(|resource| resource.is_fence_device() && resource.agent != WATCHDOG_AGENT);
@@ -112,7 +112,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     } else if devices.is_empty() {
         let text = "no fencing device is configured: the resources of a failed node are never started on another \
                     node. See /usr/share/doc/baton/crm-examples for an example of each device type";
-        return vec![Finding::critical(text)];
+        return vec![Finding::critical(Code::NoFencing, text)];
     }
     // Pacemaker skips the priority delay together with a first level that is stopped.
     let check = connectivity_check(&context.configuration).map(|(id, _)| id);
@@ -139,7 +139,7 @@ fn stopped(context: &ClusterContext, device: &str) -> Option<Finding> {
     let runs = status.of(device).any(|instance| !instance.nodes.is_empty());
     let text =
         format!("fencing device {device} is not running, so it is not monitored and a failure would go unnoticed");
-    (!runs).then(|| Finding::critical(text).next(format!("crm_resource --why --resource {device}")))
+    (!runs).then(|| Finding::critical(Code::FenceDeviceStopped, text).next(format!("crm_resource --why --resource {device}")))
 }
 
 fn target(fencing: &Fencing, node: &str, devices: &[String]) -> Option<Finding> {
@@ -148,11 +148,11 @@ fn target(fencing: &Fencing, node: &str, devices: &[String]) -> Option<Finding> 
             "no fencing device can fence {node}, so its resources cannot fail over if the node fails: check that \
              pcmk_host_map lists it"
         );
-        return Some(Finding::critical(text).next(format!("stonith_admin --list {node}")));
+        return Some(Finding::critical(Code::CannotFence, text).next(format!("stonith_admin --list {node}")));
     }
     let failed = fencing.last_of(node).filter(|last| !last.successful)?;
     let text = format!("the last attempt to fence {node} failed ({})", failed.at);
-    Some(Finding::critical(text).next(format!("stonith_admin --history {node} --verbose")))
+    Some(Finding::critical(Code::CannotFence, text).next(format!("stonith_admin --history {node} --verbose")))
 }
 
 fn unproven(context: &ClusterContext, fencing: &Fencing, device: &str) -> Option<Finding> {
@@ -170,5 +170,5 @@ fn unproven(context: &ClusterContext, fencing: &Fencing, device: &str) -> Option
          (this reboots {target}):"
     );
     let is_tested = fencing.has_proven(device) || fence_test::is_remembered(context, device);
-    (!is_tested).then(|| Finding::degraded(text).next(format!("stonith_admin --reboot {target}")))
+    (!is_tested).then(|| Finding::degraded(Code::FencingUntested, text).next(format!("stonith_admin --reboot {target}")))
 }

@@ -1,6 +1,7 @@
 //! Scheduled events that do not run, run on a replica, or would stop at the next failover.
 
 use super::finding::{Finding, typed};
+use crate::code::Code;
 use crate::health::notices::{stopped_events, unrecorded_events};
 use crate::mysql::admin::inspect::Examination;
 use crate::mysql::admin::overview::{Member, Overview};
@@ -14,7 +15,7 @@ pub(super) fn check(resource: &str, overview: &Overview, servers: &[Examination]
         let mut here = Vec::from_iter(scheduler(resource, overview, member, server));
         if member.is_writable() {
             here.extend(stopped(overview, member));
-            here.extend(unrecorded_events(&member.notices).map(Finding::degraded));
+            here.extend(unrecorded_events(&member.notices).map(|text| Finding::degraded(Code::EventsStopped, text)));
         }
         found.extend(here.into_iter().map(|finding| finding.on(&server.node)));
     }
@@ -41,14 +42,14 @@ fn scheduler(resource: &str, overview: &Overview, member: &Member, server: &Exam
         ),
         _ => return None,
     };
-    Some(Finding::degraded(text).next(next))
+    Some(Finding::degraded(Code::EventScheduler, text).next(next))
 }
 
 /// For a node whose option files enable the scheduler while the resource does not.
 pub(super) fn ignored_option(resource: &str) -> Finding {
     let text = "event_scheduler=ON in the server's option files has no effect: baton runs the event scheduler on the \
                 primary only if the resource parameter is set";
-    Finding::degraded(text).next(set_parameter(resource))
+    Finding::degraded(Code::EventScheduler, text).next(set_parameter(resource))
 }
 
 fn set_parameter(resource: &str) -> String {
@@ -69,7 +70,7 @@ fn stopped(overview: &Overview, primary: &Member) -> Option<Finding> {
             statement,
         ]));
     }
-    Some(Finding::degraded(text).next(commands.join("\n")))
+    Some(Finding::degraded(Code::EventsStopped, text).next(commands.join("\n")))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::Seen;
 use super::finding::Finding;
+use crate::code::Code;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::fencing;
 use crate::health::problems::Problem;
@@ -21,7 +22,7 @@ pub(super) fn unusable(cib: &Configuration, node: &str, devices: &[String]) -> O
         "{node} cannot be fenced: none of its fencing levels has a device that can fence it. Add a level with {}:",
         devices.join(" or ")
     );
-    Some(Finding::critical(text).next(EDIT_LEVELS))
+    Some(Finding::critical(Code::CannotFence, text).next(EDIT_LEVELS))
 }
 
 /// Setup does not add it to levels that an administrator wrote.
@@ -31,7 +32,7 @@ pub(super) fn unused_check(cib: &Configuration) -> Option<Finding> {
         return None;
     }
     let text = format!("{id} has no effect, because it is in no fencing level. Make it level 1 of both nodes:");
-    Some(Finding::degraded(text).next(EDIT_LEVELS))
+    Some(Finding::degraded(Code::ConnectivityCheck, text).next(EDIT_LEVELS))
 }
 
 pub(super) fn silent_reference(cib: &Configuration) -> Option<Finding> {
@@ -42,7 +43,7 @@ pub(super) fn silent_reference(cib: &Configuration) -> Option<Finding> {
          If the address has changed, rerun `baton setup` with `--connectivity-check IP`, or change it in the database \
          resource's connectivity_check and with:"
     );
-    Some(Finding::degraded(text).next(format!(
+    Some(Finding::degraded(Code::ConnectivityCheck, text).next(format!(
         "crm_resource --resource {id} --set-parameter ip --parameter-value ADDRESS"
     )))
 }
@@ -71,13 +72,13 @@ pub(super) fn advice(seen: &Seen<'_>) -> Vec<Problem> {
              stop until you run `baton confirm-off`. Add a second device, such as a PDU: see docs/fencing.md",
             without_fallback.join(", ")
         );
-        advice.push(Problem::everywhere(text, None));
+        advice.push(Problem::everywhere(text, None).coded(Code::SingleFenceDevice));
     }
     let is_pair = context.votes.is_some_and(|votes| votes.two_node);
     if is_pair && !resources.is_empty() && fencing::connectivity_check(cib).is_none() {
         let text = "there is no connectivity check, so a primary that loses its network can power off the healthy replica. \
                     Rerun `baton setup` with `--connectivity-check gateway`, or see docs/fencing.md";
-        advice.push(Problem::everywhere(text, None));
+        advice.push(Problem::everywhere(text, None).coded(Code::ConnectivityCheck));
     }
     advice
 }

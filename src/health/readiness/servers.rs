@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::finding::{Finding, typed};
 use super::{Seen, certificates, events, settings};
-use crate::mysql::admin::overview::{Member, Overview};
+use crate::code::Code;
+use crate::mysql::admin::overview::{Condition, Member, Overview};
 use crate::mysql::server::tables::Table;
 
 /// Logs of several nodes cannot be read together any more, and certificates may count as expired.
@@ -22,7 +23,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     let mut found: Vec<Finding> = overview.weaknesses().into_iter().map(weakness).collect();
     found.extend(overview.twins().map(|(one, other, what)| {
         let text = format!("has the same {what} as {one}: neither can replicate from the other");
-        Finding::critical(text).on(other)
+        Finding::critical(Code::DuplicateServerId, text).on(other)
     }));
     found.extend(differing(&versions.collect::<Vec<_>>()));
     let mut examined = overview.examine();
@@ -55,19 +56,18 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
             "the replication account lacks privileges that a failover needs. Run this on the primary, {place}:"
         );
         let next = typed(&[client.to_owned(), "--execute".to_owned(), grant]);
-        found.push(Finding::critical(text).on(place).next(next));
+        found.push(Finding::critical(Code::MissingPrivileges, text).on(place).next(next));
     }
     let accounts = overview.accounts(own_name).into_iter();
-    found.extend(accounts.map(|problem| Finding::degraded(problem).on(place)));
+    found.extend(accounts.map(|(code, problem)| Finding::degraded(code, problem).on(place)));
     found.extend(at_risk(&overview.tables_at_risk(), client, place));
     found
 }
 
-fn weakness((node, reason, gtids): (&str, String, bool)) -> Finding {
-    let finding = if gtids {
-        Finding::critical(reason)
-    } else {
-        Finding::degraded(reason)
+fn weakness((node, condition): (&str, Condition)) -> Finding {
+    let finding = match condition.code {
+        Code::GtidSettings => Finding::critical(condition.code, condition.reason),
+        code => Finding::degraded(code, condition.reason),
     };
     finding.on(node)
 }
@@ -85,7 +85,7 @@ fn differing(versions: &[(&str, &str)]) -> Option<Finding> {
          replicate from it",
         list.join(", ")
     );
-    differ.then(|| Finding::degraded(text))
+    differ.then(|| Finding::degraded(Code::VersionMismatch, text))
 }
 
 fn several_domains(overview: &Overview) -> Option<Finding> {
@@ -94,7 +94,7 @@ fn several_domains(overview: &Overview) -> Option<Finding> {
         "the servers have different values of gtid_domain_id, {domains:?}: a replica that lags at a failover loses parallel \
          replication until it restarts. Set the same value in the option files of all nodes, then:"
     );
-    (domains.len() > 1).then(|| Finding::degraded(text).next("baton restart"))
+    (domains.len() > 1).then(|| Finding::degraded(Code::SettingsDiffer, text).next("baton restart"))
 }
 
 fn wrong_clock(node: &str, ahead_ms: i128, own_name: &str) -> Option<Finding> {
@@ -104,7 +104,7 @@ fn wrong_clock(node: &str, ahead_ms: i128, own_name: &str) -> Option<Finding> {
         "the clock is {seconds} s {how} the clock of {own_name}: check time synchronization (NTP) on both nodes"
     );
     let next = "timedatectl timesync-status || chronyc tracking";
-    (ahead_ms.abs() > CLOCKS_DIFFER_MS).then(|| Finding::degraded(text).on(node).next(next))
+    (ahead_ms.abs() > CLOCKS_DIFFER_MS).then(|| Finding::degraded(Code::ClockSkew, text).on(node).next(next))
 }
 
 fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
@@ -123,13 +123,13 @@ fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
     let convert = |table: &Table| format!("ALTER TABLE {} ENGINE=InnoDB", table.quoted());
     let statements: Vec<String> = named().map(convert).collect();
     let next = typed(&[client.to_owned(), "--execute".to_owned(), statements.join("; ")]);
-    Some(Finding::degraded(text).on(place).next(next))
+    Some(Finding::degraded(Code::UnsafeTables, text).on(place).next(next))
 }
 
 /// Why the servers could not be asked at all.
 pub(super) fn unknown(overview: &crate::error::Result<Overview>) -> Option<Finding> {
     let error = overview.as_ref().err()?;
-    Some(Finding::critical(format!("cannot query the servers: {error}")))
+    Some(Finding::critical(Code::InvalidParameter, format!("cannot query the servers: {error}")))
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 use super::Seen;
 use super::finding::Finding;
 use super::resource::set_meta;
+use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::cluster::votes::Votes;
 use crate::context::ClusterContext;
@@ -23,14 +24,14 @@ fn arithmetic(votes: Votes) -> Option<Finding> {
         (2, false) => {
             let text = "quorum needs both votes: if one node fails, the other stops too. Add `two_node: 1` to the \
                         quorum section of /etc/corosync/corosync.conf on both nodes, then run:";
-            Some(Finding::critical(text).next("corosync-cfgtool -R"))
+            Some(Finding::critical(Code::QuorumSettings, text).next("corosync-cfgtool -R"))
         }
         (2, true) if !votes.wait_for_all => {
             let text = "a node that boots alone fences the other node, which may have newer data, instead of waiting \
                         for it. Remove `wait_for_all: 0` from /etc/corosync/corosync.conf on both nodes, then run:";
-            Some(Finding::critical(text).next("corosync-cfgtool -R"))
+            Some(Finding::critical(Code::QuorumSettings, text).next("corosync-cfgtool -R"))
         }
-        (4.., _) if expected.is_multiple_of(2) => Some(Finding::degraded(format!(
+        (4.., _) if expected.is_multiple_of(2) => Some(Finding::degraded(Code::QuorumSettings, format!(
             "{expected} votes tolerate no more failures than {}, and an even network split stops both halves: add a \
              witness (a node that only votes), or remove one vote",
             expected - 1
@@ -48,7 +49,7 @@ fn split(context: &ClusterContext) -> Vec<Finding> {
         let text = "if the link between the nodes fails, each tries to fence the other, and the primary may lose that \
                     race: set priority-fencing-delay so that it wins";
         let fix = ["crm_attribute", "--name", "priority-fencing-delay", "--update", "3s"];
-        found.push(Finding::degraded(text).fix(&fix));
+        found.push(Finding::degraded(Code::FencingRace, text).fix(&fix));
     }
     let priority = context.resource.meta.get("priority").map(String::as_str);
     if context.resource.is_dual_primary() {
@@ -57,11 +58,11 @@ fn split(context: &ClusterContext) -> Vec<Finding> {
         if !context.configuration.resources().iter().any(breaks_tie) {
             let text = "no single resource has a priority, so both nodes may fence each other at the same time: see \
                         crm-examples/dual-primary.crm";
-            found.push(Finding::degraded(text));
+            found.push(Finding::degraded(Code::FencingRace, text));
         }
     } else if !is_set(priority.or(context.configuration.default_of("rsc_defaults", "priority"))) {
         let text = "the database resource has no priority, so priority-fencing-delay cannot favor the primary's node";
-        found.push(Finding::degraded(text).fix(&set_meta(context, "priority", "1")));
+        found.push(Finding::degraded(Code::FencingRace, text).fix(&set_meta(context, "priority", "1")));
     }
     found
 }
@@ -69,5 +70,5 @@ fn split(context: &ClusterContext) -> Vec<Finding> {
 fn without_quorum(context: &ClusterContext) -> Option<Finding> {
     let text = "no-quorum-policy=ignore: a partition without quorum keeps running and fences the other nodes";
     let is_ignored = context.configuration.option("no-quorum-policy") == Some("ignore");
-    is_ignored.then(|| Finding::critical(text).next("crm_attribute --name no-quorum-policy --update stop"))
+    is_ignored.then(|| Finding::critical(Code::QuorumSettings, text).next("crm_attribute --name no-quorum-policy --update stop"))
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::Seen;
 use super::finding::Finding;
+use crate::code::Code;
 use crate::cluster::xml::Element;
 use crate::context::ClusterContext;
 use crate::mysql::{AGENT, dual_primary};
@@ -36,18 +37,18 @@ fn clone(context: &ClusterContext) -> Vec<Finding> {
             "{id} is not a promotable clone, so it cannot fail over to another node: see \
                  crm-examples/three-nodes.crm"
         );
-        return vec![Finding::critical(text)];
+        return vec![Finding::critical(Code::CloneSettings, text)];
     }
     let mut found = Vec::new();
     if !clone.notifies {
         let text = format!(
             "the clone of {id} has notifications disabled: no server can start, and no promotion can be verified"
         );
-        found.push(Finding::critical(text).fix(&set_meta(context, "notify", "true")));
+        found.push(Finding::critical(Code::CloneSettings, text).fix(&set_meta(context, "notify", "true")));
     }
     if clone.promoted_max.is_some_and(|most| most != 1) {
         let text = format!("the clone of {id} allows more than one primary: no server starts with this setting");
-        found.push(Finding::critical(text).fix(&set_meta(context, "promoted-max", "1")));
+        found.push(Finding::critical(Code::CloneSettings, text).fix(&set_meta(context, "promoted-max", "1")));
     }
     let nodes = context.nodes().len();
     let instances = clone.instances.unwrap_or_else(|| context.configuration.nodes().len());
@@ -57,7 +58,7 @@ fn clone(context: &ClusterContext) -> Vec<Finding> {
                  them"
         );
         let next = set_meta(context, "clone-max", &nodes.to_string()).join(" ");
-        found.push(Finding::degraded(text).next(next));
+        found.push(Finding::degraded(Code::CloneSettings, text).next(next));
     }
     found
 }
@@ -100,7 +101,7 @@ fn monitors(context: &ClusterContext) -> Option<Finding> {
     } else {
         "2s"
     };
-    (of_primary == of_replicas).then(|| Finding::critical(text).fix(&change(context, monitor, &[("interval", other)])))
+    (of_primary == of_replicas).then(|| Finding::critical(Code::OperationSettings, text).fix(&change(context, monitor, &[("interval", other)])))
 }
 
 /// Every operation that the agent's metadata advises a timeout for.
@@ -130,7 +131,7 @@ fn operation(context: &ClusterContext, advised: &Element) -> Option<Finding> {
     if name == "monitor" && known.is_none() {
         let text = format!("there is no monitor operation{role}: server failures go undetected");
         let fix = change(context, &advised.attributes(), &[]);
-        return Some(Finding::critical(text).fix(&fix));
+        return Some(Finding::critical(Code::OperationSettings, text).fix(&fix));
     }
     let mut wrong = Vec::new();
     let mut right = Vec::new();
@@ -158,7 +159,7 @@ fn operation(context: &ClusterContext, advised: &Element) -> Option<Finding> {
         context.resource.id,
         wrong.join("; it ")
     );
-    (!wrong.is_empty()).then(|| Finding::degraded(text).fix(&fix))
+    (!wrong.is_empty()).then(|| Finding::degraded(Code::OperationSettings, text).fix(&fix))
 }
 
 /// The command that changes an operation, or adds it where it has no id yet.
@@ -197,5 +198,5 @@ fn threshold(context: &ClusterContext) -> Option<Finding> {
         ),
         None => format!("crm_attribute --type rsc_defaults --name {NAME} --delete"),
     };
-    Some(Finding::degraded(text).next(next))
+    Some(Finding::degraded(Code::OperationSettings, text).next(next))
 }

@@ -1,55 +1,24 @@
-//! `baton doctor`: finds what would go wrong in a bad night, while everything still works.
-
-mod address;
-mod certificates;
-mod cloud;
-mod events;
-mod fencing;
-mod fencing_levels;
-mod finding;
-mod host;
-mod quorum;
-mod resource;
-mod servers;
-mod settings;
-mod tuning;
+//! `baton doctor`: runs the readiness checks on all nodes, prints the findings, and applies the safe fixes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::context::ClusterContext;
+use crate::context::{ClusterContext, PATIENT};
 use crate::error::Result;
 use crate::health::problems::Problem;
-use crate::health::{Health, summary};
-use crate::mysql::admin::inspect;
-use crate::mysql::admin::overview::Overview;
+use crate::health::Health;
+use crate::health::readiness::finding::{self, Finding};
+use crate::health::readiness::{self, fencing::Fencing, local};
 use crate::output::shown;
 use crate::output::{self, Colour};
 use crate::remote;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
-use fencing::Fencing;
-use finding::Finding;
 
 /// How long another node may take to look at itself, and a fix to be done.
 const ELSEWHERE: Duration = Duration::from_secs(30);
-
-/// Everything that is checked beside what `baton status` shows and what only the nodes themselves see.
-const CHECKS: [fn(&Seen<'_>) -> Vec<Finding>; 5] = [
-    quorum::check,
-    fencing::check,
-    resource::check,
-    address::check,
-    servers::check,
-];
-
-struct Seen<'a> {
-    context: &'a ClusterContext,
-    overview: Option<&'a Overview>,
-    fencing: Option<Fencing>,
-}
 
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(super) struct Options {
@@ -88,8 +57,19 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
         first.settle()?;
     }
     let mut diagnosis = look(&first, options.here);
-    if options.fix && mend(&context()?, &diagnosis, options.yes)? {
-        diagnosis = look(&context()?, options.here);
+    if options.fix && confirm_fixes(&first.own_name, &diagnosis, options.yes)? {
+        let context = context()?;
+        if !options.yes {
+            // Only what was shown, and is still needed after the answer.
+            let current = look(&context, options.here).findings;
+            let is_needed = |shown: &Finding| {
+                let mut current = current.iter();
+                current.any(|it| it.fix == shown.fix && it.trouble.node == shown.trouble.node)
+            };
+            diagnosis.findings.retain(is_needed);
+        }
+        apply_fixes(&context, &diagnosis);
+        diagnosis = look(&ClusterContext::find(Some(&context.resource.id), PATIENT)?, options.here);
     }
     if options.json {
         output::say(&shown(&diagnosis)?);
@@ -100,16 +80,7 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
 }
 
 fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
-    let mut findings = host::check(context);
-    if inspect::ignores_event_scheduler(&context.resource, &context.own_name) {
-        findings.push(events::ignored_option(&context.resource.id).on(&context.own_name));
-    }
-    findings.extend(
-        cloud::check(context)
-            .into_iter()
-            .chain(fencing_levels::silent_reference(&context.configuration))
-            .map(|finding| finding.on(&context.own_name)),
-    );
+    let mut findings = local::check(context);
     let (mut unseen, mut advice) = (Vec::new(), Vec::new());
     if !only_here {
         let (others, overview, fencing) = std::thread::scope(|scope| {
@@ -125,23 +96,11 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
                 Err(_) => unseen.push(node),
             }
         }
-        findings.extend(servers::unknown(&overview));
-        let seen = Seen {
-            context,
-            overview: overview.as_ref().ok(),
-            fencing: fencing.and_then(Result::ok),
-        };
-        if let Some(fencing) = &seen.fencing {
+        let fencing = fencing.and_then(Result::ok);
+        if let Some(fencing) = &fencing {
             fencing.remember_tests(context);
         }
-        findings.extend(CHECKS.iter().flat_map(|check| check(&seen)));
-        advice = fencing_levels::advice(&seen);
-        let current = seen.overview.map(|overview| current(context, overview));
-        for finding in current.unwrap_or_default() {
-            if !findings.iter().any(|known| known.is_about(&finding.trouble)) {
-                findings.push(finding);
-            }
-        }
+        advice = readiness::check(context, &overview, fencing, &mut findings);
     }
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     Diagnosis {
@@ -152,28 +111,14 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
     }
 }
 
-/// What is wrong already.
-fn current(context: &ClusterContext, overview: &Overview) -> Vec<Finding> {
-    let summary = summary::summarize(context, overview);
-    let [service, failover] = &summary.summary;
-    let mut found = Vec::new();
-    if summary.state == Health::Critical {
-        found.push(Finding::critical(service).next("baton status"));
-    }
-    if !summary.failover_safe {
-        found.push(Finding::critical(failover).next("baton status"));
-    }
-    found.extend(summary.problems.into_iter().map(Finding::from));
-    found
+/// Each command, with the node that runs it.
+fn fixes<'a>(own_name: &'a str, diagnosis: &'a Diagnosis) -> Vec<(&'a str, &'a Vec<String>)> {
+    let fix = |finding: &'a Finding| Some((finding.trouble.node.as_deref().unwrap_or(own_name), finding.fix.as_ref()?));
+    diagnosis.findings.iter().filter_map(fix).collect()
 }
 
-/// Does what is safe, if somebody agrees. Returns whether anything was done.
-fn mend(context: &ClusterContext, diagnosis: &Diagnosis, yes: bool) -> Result<bool> {
-    let fixes = diagnosis.findings.iter().filter_map(|finding| {
-        let node = finding.trouble.node.as_deref().unwrap_or(&context.own_name);
-        Some((node, finding.fix.as_ref()?))
-    });
-    let fixes: Vec<(&str, &Vec<String>)> = fixes.collect();
+fn confirm_fixes(own_name: &str, diagnosis: &Diagnosis, yes: bool) -> Result<bool> {
+    let fixes = fixes(own_name, diagnosis);
     if fixes.is_empty() {
         return Ok(false);
     }
@@ -181,9 +126,11 @@ fn mend(context: &ClusterContext, diagnosis: &Diagnosis, yes: bool) -> Result<bo
     for (node, words) in &fixes {
         output::say(&format!("    {node}: {}", finding::typed(words)));
     }
-    if !output::confirm("Apply them?", yes)? {
-        return Ok(false);
-    }
+    output::confirm("Apply them?", yes)
+}
+
+fn apply_fixes(context: &ClusterContext, diagnosis: &Diagnosis) {
+    let fixes = fixes(&context.own_name, diagnosis);
     let (here, there): (Vec<_>, Vec<_>) = fixes.into_iter().partition(|(node, _)| *node == context.own_name);
     for (_, words) in here {
         let [program, arguments @ ..] = &words[..] else {
@@ -203,7 +150,6 @@ fn mend(context: &ClusterContext, diagnosis: &Diagnosis, yes: bool) -> Result<bo
         output::say(&done.map_or_else(|error| format!("failed: {error}"), |_| format!("done on {node}")));
     }
     output::say("");
-    Ok(true)
 }
 
 fn print(diagnosis: &Diagnosis) {
@@ -245,6 +191,3 @@ fn print(diagnosis: &Diagnosis) {
         output::say("    baton doctor --here");
     }
 }
-
-#[cfg(test)]
-mod tests;

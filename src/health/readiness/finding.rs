@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::code::Code;
 use crate::health::Health;
 use crate::health::problems::Problem;
 use crate::output;
@@ -19,22 +20,22 @@ pub(crate) struct Finding {
 }
 
 impl Finding {
-    fn new(severity: Health, problem: impl Into<String>) -> Finding {
+    fn new(severity: Health, code: Code, problem: impl Into<String>) -> Finding {
         Finding {
             severity,
-            trouble: Problem::everywhere(problem, None),
+            trouble: Problem::everywhere(problem, None).coded(code),
             fix: None,
         }
     }
 
     /// A failover works, but is slower, or costs more than it must.
-    pub(crate) fn degraded(problem: impl Into<String>) -> Finding {
-        Finding::new(Health::Degraded, problem)
+    pub(crate) fn degraded(code: Code, problem: impl Into<String>) -> Finding {
+        Finding::new(Health::Degraded, code, problem)
     }
 
     /// A failover is impossible or unsafe.
-    pub(crate) fn critical(problem: impl Into<String>) -> Finding {
-        Finding::new(Health::Critical, problem)
+    pub(crate) fn critical(code: Code, problem: impl Into<String>) -> Finding {
+        Finding::new(Health::Critical, code, problem)
     }
 
     pub(crate) fn on(mut self, node: &str) -> Finding {
@@ -57,7 +58,7 @@ impl Finding {
     }
 
     pub(crate) fn is_about(&self, trouble: &Problem) -> bool {
-        self.trouble.node == trouble.node && self.trouble.problem == trouble.problem
+        self.trouble.node == trouble.node && self.trouble.code.matches(trouble.code)
     }
 }
 
@@ -113,7 +114,7 @@ mod tests {
 
     #[test]
     fn a_fix_is_shown_as_one_types_it() {
-        let shown = |word: &str| Finding::degraded("x").fix(&["run", word]).trouble.next;
+        let shown = |word: &str| Finding::degraded(Code::Other, "x").fix(&["run", word]).trouble.next;
         for (word, quoted) in [
             ("--name", "run --name"),
             (r#"<op id="a"/>"#, r#"run '<op id="a"/>'"#),

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::finding::Finding;
+use super::Finding;
+use crate::code::Code;
 use crate::cloud::{self, Account};
 use crate::cluster::configuration::Resource;
 use crate::context::{ClusterContext, is_address};
@@ -29,7 +30,7 @@ pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
             }
             _ => return None,
         };
-        Some(Finding::critical(text))
+        Some(Finding::critical(Code::CloudApi, text))
     });
     findings.into_iter().flatten().collect()
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::finding::Finding;
+use crate::code::Code;
 use crate::mysql::admin::inspect::{Examination, is_shared};
 use crate::redact::REDACTED;
 use crate::redact::scrub::is_secret;
@@ -41,7 +42,7 @@ fn variables(servers: &[Examination]) -> Option<Finding> {
          right values in an option file, and apply it to all nodes:",
         differences.join("; ")
     );
-    Some(Finding::degraded(text).next("baton apply-config FILE"))
+    Some(Finding::degraded(Code::SettingsDiffer, text).next("baton apply-config FILE"))
 }
 
 fn values_of<'a>(servers: &'a [Examination], name: &str) -> Vec<Option<&'a str>> {
@@ -89,7 +90,7 @@ fn time_zones(servers: &[Examination]) -> Option<Finding> {
          each node, and the second on one:",
         by_node.join(", ")
     );
-    Some(Finding::degraded(text).next("timedatectl set-timezone ZONE\nbaton restart"))
+    Some(Finding::degraded(Code::SettingsDiffer, text).next("timedatectl set-timezone ZONE\nbaton restart"))
 }
 
 fn utc_offset(minutes: i64) -> String {

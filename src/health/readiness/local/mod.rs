@@ -1,5 +1,8 @@
 //! What only a node itself can see: its units, files, names and disks.
 
+mod cloud;
+mod tuning;
+
 use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -7,9 +10,10 @@ use std::time::Duration;
 
 use super::address::ip;
 use super::finding::Finding;
-use super::tuning;
+use super::{events, fencing_levels};
+use crate::code::Code;
 use crate::context::{ClusterContext, is_address};
-use crate::mysql::admin::inspect::Host;
+use crate::mysql::admin::inspect::{self, Host};
 use crate::mysql::admin::overview::Hook;
 use crate::platform::network_config::{self, AT_BOOT};
 use crate::platform::systemd::{self, placeholder};
@@ -30,7 +34,7 @@ const LEAST_PERCENT: u64 = 10;
 const LEAST_FREE: u64 = 20 << 30;
 const QUICK: Duration = Duration::from_secs(5);
 
-pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
+pub(crate) fn check(context: &ClusterContext) -> Vec<Finding> {
     let nodes = context.nodes();
     // A machine that only votes may serve something of its own.
     let has_server = nodes.contains(&context.own_name);
@@ -41,12 +45,12 @@ pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
         .collect();
     let addresses = context.configuration.resources().into_iter().filter(is_address);
     found.extend(addresses.filter_map(|address| elsewhere(ip(&address))));
-    let mut places = ["/var/lib/pacemaker", "/var/log"].map(PathBuf::from).to_vec();
+    let mut places = ["/var/lib/pacemaker", "/var/lib/baton", "/var/log", "/run"].map(PathBuf::from).to_vec();
     if let Some(host) = host.ok().filter(|_| has_server) {
-        found.extend(host.problems.into_iter().map(Finding::critical));
+        found.extend(host.problems.into_iter().map(|text| Finding::critical(Code::CannotStart, text)));
         if let Some(warning) = host.silent_loss_warning {
-            let text = format!("{warning}. The nodes may already differ: compare them first (docs/backup.md)");
-            found.push(Finding::degraded(text).next("grep -rnE 'binlog.(do|ignore)|skip.errors|exec.mode' /etc/mysql"));
+            let text = format!("{warning}. The nodes may already differ: compare them first with `baton verify`");
+            found.push(Finding::degraded(Code::Filtered, text).next("grep -rnE 'binlog.(do|ignore)|skip.errors|exec.mode' /etc/mysql"));
         }
         found.extend(host.peers.iter().filter_map(|(node, name)| unlisted(node, name)));
         found.extend(host.hooks.iter().filter_map(|(hook, path)| unusable_hook(*hook, path)));
@@ -55,6 +59,11 @@ pub(super) fn check(context: &ClusterContext) -> Vec<Finding> {
         places.insert(0, host.datadir);
     }
     found.extend(disks(&places));
+    if inspect::ignores_event_scheduler(&context.resource, &context.own_name) {
+        found.push(events::ignored_option(&context.resource.id));
+    }
+    found.extend(cloud::check(context));
+    found.extend(fencing_levels::silent_reference(&context.configuration));
     found.into_iter().map(|finding| finding.on(&context.own_name)).collect()
 }
 
@@ -62,8 +71,8 @@ fn unusable_hook(hook: Hook, path: &Path) -> Option<Finding> {
     let (parameter, shown, defect) = (hook.parameter(), path.display(), script::defect(path)?);
     let text = format!("{parameter}={shown} cannot run: {defect}");
     Some(match hook {
-        Hook::PrePromote => Finding::critical(text + ". That vetoes every promotion of this node"),
-        Hook::PostPromote | Hook::PreDemote | Hook::PostDemote => Finding::degraded(text),
+        Hook::PrePromote => Finding::critical(Code::HookFailed, text + ". That vetoes every promotion of this node"),
+        Hook::PostPromote | Hook::PreDemote | Hook::PostDemote => Finding::degraded(Code::HookFailed, text),
     })
 }
 
@@ -80,14 +89,14 @@ fn unit(name: &str, wanted: bool, state: &str) -> Option<Finding> {
         (true, "disabled") => {
             let text =
                 format!("{name} is not enabled at boot: after a power failure this node will not rejoin the cluster");
-            Some(Finding::degraded(text).fix(&["systemctl", "enable", name]))
+            Some(Finding::degraded(Code::UnitSettings, text).fix(&["systemctl", "enable", name]))
         }
         (false, "enabled") => {
             let text = format!(
                 "{name} starts a database server at boot, outside the cluster's control, and that server accepts \
                  writes"
             );
-            Some(Finding::critical(text).fix(&["systemctl", "disable", name]))
+            Some(Finding::critical(Code::UnitSettings, text).fix(&["systemctl", "disable", name]))
         }
         _ => None,
     }
@@ -100,7 +109,7 @@ fn required_database_unit() -> Option<Finding> {
     if dependents.is_empty() || placeholder::is_loaded(&unit) {
         return None;
     }
-    Some(Finding::critical(format!(
+    Some(Finding::critical(Code::UnitSettings, format!(
         "{} is required by {}, so systemd starts a second database server outside the cluster's control. Rerun `baton \
          setup`, or install the placeholder unit as described in docs/systemd.md",
         unit.get("Id"),
@@ -116,7 +125,7 @@ fn elsewhere(ip: &str) -> Option<Finding> {
         place.path.display(),
         place.line
     );
-    Some(Finding::degraded(text).next(place.edit()))
+    Some(Finding::degraded(Code::VipStatic, text).next(place.edit()))
 }
 
 /// A node that /etc/hosts does not name.
@@ -127,10 +136,10 @@ fn unlisted(node: &str, name: &str) -> Option<Finding> {
     let found = resolve::addresses(name, 0, Deadline::after(QUICK));
     let Some(address) = found.ok().and_then(|found| found.first().copied()) else {
         let text = format!("cannot resolve the address of {node}: add {name} to /etc/hosts");
-        return Some(Finding::critical(text));
+        return Some(Finding::critical(Code::NameResolution, text));
     };
     let text = format!("the address of {node} resolves only through DNS, and a failover must not depend on DNS");
-    Some(Finding::degraded(text).next(format!("echo '{} {name}' >>/etc/hosts", address.ip())))
+    Some(Finding::degraded(Code::NameResolution, text).next(format!("echo '{} {name}' >>/etc/hosts", address.ip())))
 }
 
 /// One finding for each file system.
@@ -157,7 +166,7 @@ fn room(place: &Path, free: u64, size: u64) -> Option<Finding> {
     );
     let is_low = free < LEAST_FREE && free < size / 100 * LEAST_PERCENT;
     is_low.then(|| {
-        Finding::degraded(text).next(format!(
+        Finding::degraded(Code::DiskLow, text).next(format!(
             "du --one-file-system --max-depth 2 {} | sort -n | tail",
             place.display()
         ))

@@ -1,10 +1,11 @@
 //! Server certificates that replicas do not verify, or that expire soon.
 
 use super::finding::Finding;
+use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::mysql::admin::inspect::Examination;
 use crate::ocf::env::is_true;
-use crate::setup::CA_FILE;
+use crate::mysql::admin::provision::CA_FILE;
 
 const DAY: i64 = 24 * 60 * 60;
 const WARNING_DAYS: i64 = 60;
@@ -18,7 +19,7 @@ pub(super) fn unverified(resource: &Resource) -> Option<Finding> {
     let text = "replication is encrypted, but replicas do not verify the primary's TLS certificate. Unless one private CA has \
                 signed the certificates of all servers, issue new ones as in docs/security.md. Copy the CA's certificate to \
                 /etc/mysql/ca.pem on every node, then:";
-    Some(Finding::degraded(text).next(format!(
+    Some(Finding::degraded(Code::CertificateUnverified, text).next(format!(
         "crm_resource --resource {} --set-parameter replication_ssl_ca --parameter-value /etc/mysql/ca.pem && baton restart",
         resource.id
     )))
@@ -45,14 +46,14 @@ pub(super) fn check(resource: &Resource, server: &Examination) -> Option<Finding
     );
     let ca = resource.parameters.get("replication_ssl_ca");
     let finding = if ca.is_some_and(|ca| ca == CA_FILE) {
-        Finding::degraded(text).next("baton renew-certificates")
+        Finding::degraded(Code::CertificateExpiry, text).next("baton renew-certificates")
     } else if let Some(ca) = ca.filter(|_| !verifies_host_name(resource)) {
         let text =
             format!("{text}. If all nodes share it, replace the files named by ssl_cert and ssl_key here, then:");
-        Finding::degraded(text).next(format!("baton apply-config CERTIFICATE KEY {ca}"))
+        Finding::degraded(Code::CertificateExpiry, text).next(format!("baton apply-config CERTIFICATE KEY {ca}"))
     } else {
         let text = format!("{text}. Replace the files named by ssl_cert and ssl_key, then:");
-        Finding::degraded(text).next(format!("baton restart {}", server.node))
+        Finding::degraded(Code::CertificateExpiry, text).next(format!("baton restart {}", server.node))
     };
     Some(finding.on(&server.node))
 }

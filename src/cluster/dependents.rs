@@ -1,0 +1,52 @@
+//! The resources that run with the primary, and the nodes that they may not run on.
+
+use super::configuration::{Configuration, PROMOTED, Resource};
+
+/// Pacemaker's value of `INFINITY`.
+const INFINITY: u64 = 1_000_000;
+
+impl Configuration {
+    /// The resources that must run with the primary of this database, and whose preferences count for its placement.
+    pub(crate) fn dependents_of(&self, database: &Resource) -> Vec<Resource> {
+        let mut resources = self.resources();
+        resources.retain(|resource| {
+            let is_critical = resource.meta.get("critical").is_none_or(|value| value != "false");
+            self.constraints().iter().any(|constraint| {
+                resource.is_called(constraint.text("rsc"))
+                    && database.is_called(constraint.text("with-rsc"))
+                    && PROMOTED.contains(&constraint.text("with-rsc-role"))
+                    && constraint.text("score").trim_start_matches('+') == "INFINITY"
+                    && constraint.get("influence").map_or(is_critical, |value| value != "false")
+            })
+        });
+        resources
+    }
+
+    /// Whether a location constraint or the fail count keeps a resource off a node.
+    pub(crate) fn bans(&self, resource: &Resource, node: &str) -> bool {
+        let is_constrained = self.constraints().iter().any(|constraint| {
+            resource.is_called(constraint.text("rsc"))
+                && constraint.text("node") == node
+                && constraint.text("score") == "-INFINITY"
+        });
+        let threshold = resource.meta.get("migration-threshold").map(String::as_str);
+        let threshold = threshold.or_else(|| self.default_of("rsc_defaults", "migration-threshold"));
+        let threshold = threshold.map_or(INFINITY, number);
+        is_constrained || threshold > 0 && self.fail_count(&resource.id, node) >= threshold
+    }
+
+    fn fail_count(&self, resource: &str, node: &str) -> u64 {
+        let prefix = format!("fail-count-{resource}#");
+        let mut count = 0;
+        for pair in self.node_state(node).map(|state| state.all("nvpair")).unwrap_or_default() {
+            if pair.text("name").starts_with(&prefix) {
+                count += number(pair.text("value"));
+            }
+        }
+        count
+    }
+}
+
+fn number(text: &str) -> u64 {
+    text.parse().unwrap_or(INFINITY).min(INFINITY)
+}
