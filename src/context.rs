@@ -5,8 +5,9 @@ use std::time::Duration;
 
 pub(crate) use crate::cluster::addresses::is_address;
 pub(crate) use crate::cluster::configuration::PROMOTED;
-use crate::cluster::configuration::{Configuration, Resource, writable_attribute};
-use crate::cluster::status::{Failure, Instance, Node, Status};
+use crate::cluster::topology::Topology;
+use crate::cluster::configuration::{Configuration, DUAL_PRIMARY_AGENT, Resource, writable_attribute};
+use crate::cluster::status::{Failure, Node, Status};
 use crate::cluster::{Tools, votes::Votes};
 use crate::error::{Error, Result};
 use crate::mysql::AGENT;
@@ -135,23 +136,34 @@ impl ClusterContext {
     /// The node whose instance is promoted, or the only one. Of two primaries, the one with the virtual IP, or else the first.
     pub(crate) fn primary(&self) -> Option<String> {
         let status = self.cluster.as_ref().ok()?;
-        if self.resource.is_dual_primary() {
-            let primaries = self.nodes().into_iter().filter(|node| self.is_primary(node));
-            return primaries.min_by_key(|node| !self.addresses_are_on(node));
+        let mut instances = status.of(&self.resource.id);
+        match self.topology() {
+            Topology::Standalone => instances.next()?.nodes.first().cloned(),
+            Topology::SinglePrimary => instances.find(|instance| instance.promoted)?.nodes.first().cloned(),
+            Topology::DualPrimary => {
+                let primaries = self.nodes().into_iter().filter(|node| self.is_primary(node));
+                primaries.min_by_key(|node| !self.addresses_are_on(node))
+            }
         }
-        let has_roles = self.resource.is_promotable();
-        let is_primary = |instance: &&Instance| instance.promoted || !has_roles;
-        status.of(&self.resource.id).find(is_primary)?.nodes.first().cloned()
+    }
+
+    pub(crate) fn topology(&self) -> Topology {
+        self.resource.topology()
     }
 
     pub(crate) fn is_primary(&self, node: &str) -> bool {
-        if !self.resource.is_dual_primary() {
-            return self.primary().as_deref() == Some(node);
+        match self.topology() {
+            Topology::Standalone | Topology::SinglePrimary => self.primary().as_deref() == Some(node),
+            Topology::DualPrimary => {
+                let attribute = writable_attribute(&self.resource.id);
+                self.configuration.transient(node, &attribute) == Some("1") && self.runs_on(&self.resource.id, node)
+            }
         }
-        let writable = self
-            .configuration
-            .transient(node, &writable_attribute(&self.resource.id));
-        writable == Some("1") && self.runs_on(&self.resource.id, node)
+    }
+
+    /// Whether the primary role has to leave this node before its server stops.
+    pub(crate) fn needs_switchover(&self, node: &str) -> bool {
+        self.topology().has_switchover() && self.is_primary(node)
     }
 
     /// Another database of which this node is primary.
@@ -280,8 +292,7 @@ impl ClusterContext {
 
     /// The nodes that may run the database: all but those that a constraint keeps it away from. A single server has one place.
     pub(crate) fn nodes(&self) -> Vec<String> {
-        if !self.resource.is_promotable()
-            && !self.resource.is_dual_primary()
+        if self.topology() == Topology::Standalone
             && let Some(only) = self.primary()
         {
             return vec![only];
@@ -340,7 +351,7 @@ pub(crate) fn database_names(limit: Duration) -> Vec<String> {
 
 fn databases(configuration: &Configuration) -> Vec<Resource> {
     let mut found = configuration.resources();
-    found.retain(|resource| resource.agent == agent() || resource.is_dual_primary());
+    found.retain(|resource| resource.agent == agent() || resource.agent == DUAL_PRIMARY_AGENT);
     found
 }
 
@@ -358,7 +369,7 @@ fn database(configuration: &Configuration, wanted: Option<&str>) -> Result<Resou
     match (found.len(), wanted) {
         (1, _) => Ok(found.remove(0)),
         (0, None) => Err(Error::State(format!(
-            "this cluster has no {agent} resource: run `baton setup` to create one"
+            "baton is not set up on this node: Pacemaker has no {agent} resource. Run `baton setup` to create one"
         ))),
         (0, Some(wanted)) => Err(Error::State(format!(
             "there is no {agent} resource named {wanted}; available: {names}"

@@ -10,7 +10,7 @@ use crate::health::Health;
 use crate::health::problems::{Problem, ProblemKind};
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
-use crate::health::summary::{Role, Row, Summary};
+use crate::health::summary::{Row, Summary};
 
 /// Standby and maintenance mode are intended, until they are forgotten.
 const MAINTENANCE_DELAY: Duration = Duration::from_secs(3600);
@@ -128,8 +128,7 @@ fn topics(status: &Summary) -> BTreeMap<Topic, Vec<&Problem>> {
 fn can_have_ended(topic: &Topic, snapshot: &Snapshot) -> bool {
     let status = &snapshot.status;
     let row = topic.node.as_deref().and_then(|node| status.row(node));
-    let is_working_primary = |row: &Row| row.role == Role::Primary && (row.replicating || !status.dual_primary);
-    let works = row.is_none_or(|row| is_working_primary(row) || row.is_working_replica());
+    let works = row.is_none_or(Row::works);
     match topic.kind {
         _ if !snapshot.is_complete => false,
         ProblemKind::FailoverUnsafe => status.failover_safe,

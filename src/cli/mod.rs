@@ -16,6 +16,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
+use crate::cluster::topology::Topology;
 use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -284,7 +285,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Timing { profile, consent } => setup::change_timing(&mut context()?, *profile, consent.yes),
         Command::Tune => tune::run(&context()?),
         Command::Repair { node, keep, consent } => match (context()?, node) {
-            (context, Some(node)) if !context.resource.is_dual_primary() => repair::run(&context, node, consent.yes),
+            (context, Some(node)) if context.topology() != Topology::DualPrimary => repair::run(&context, node, consent.yes),
             (context, _) => conflict::run(&context, keep.as_deref(), consent.yes),
         },
         Command::ResolveConflicts => conflict::serve(&context()?),

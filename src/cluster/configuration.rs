@@ -63,16 +63,6 @@ impl Resource {
         name == self.id || name == self.top
     }
 
-    /// Whether one of several instances is promoted. A single server has no role: it is the primary wherever it runs.
-    pub(crate) fn is_promotable(&self) -> bool {
-        let context = self.context("", Duration::ZERO, &[]);
-        context.is_ok_and(|context| context.promotable)
-    }
-
-    pub(crate) fn is_dual_primary(&self) -> bool {
-        self.agent == DUAL_PRIMARY_AGENT
-    }
-
     /// What an action of this resource on `node` would know, with `limit` as its time.
     ///
     /// # Errors

@@ -14,6 +14,7 @@ pub(crate) mod readers;
 pub(crate) mod status;
 pub(crate) mod timeline;
 mod tools;
+pub(crate) mod topology;
 pub(crate) mod totem;
 pub(crate) mod votes;
 pub(crate) mod xml;

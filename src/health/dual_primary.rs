@@ -96,7 +96,10 @@ fn predict(context: &ClusterContext, overview: &Overview, service: Service, writ
 
 fn headline(context: &ClusterContext, overview: &Overview, service: Service, writable: &[&Member]) -> String {
     let Some(first) = writable.first() else {
-        return service::headline(context, overview, service, "");
+        return match service {
+            Service::NoPrimary if context.cluster.is_ok() => "Neither node is writable: writes are unavailable.".to_owned(),
+            _ => service::headline(context, overview, service, ""),
+        };
     };
     let mut names: Vec<&str> = writable.iter().map(|member| member.node.as_str()).collect();
     names.sort_unstable();
@@ -145,6 +148,7 @@ fn row(context: &ClusterContext, overview: &Overview, node: &str, is_writable: b
     let mut row = summary::row(context, overview, node, peer.as_deref());
     if is_writable && !matches!(row.role, Role::Standby) {
         row.role = Role::Primary;
+        row.should_replicate = peer.is_some_and(|peer| !context.is_paused(&peer));
     }
     row
 }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::service::Service;
 use super::{dual_primary, server_problems};
+use crate::cluster::topology::Topology;
 use crate::cluster::configuration::Resource;
 use crate::cluster::status::{FenceResult, Node, Status};
 use crate::code::Code;
@@ -133,9 +134,9 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
             found.extend(unreadable_state(context));
             found.extend(missing_addresses(context, now.1));
             found.extend(super::readers::stopped(context, now.1));
-            found.extend(match context.resource.is_dual_primary() {
-                true => dual_primary::problems(context, status, overview),
-                false => server_problems::all(context, status, overview, now),
+            found.extend(match context.topology() {
+                Topology::DualPrimary => dual_primary::problems(context, status, overview),
+                Topology::Standalone | Topology::SinglePrimary => server_problems::all(context, status, overview, now),
             });
             found.extend(status.nodes.iter().filter_map(|node| idle(context, overview, node)));
             found.extend(other_resources(context, status));

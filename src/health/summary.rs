@@ -7,6 +7,7 @@ use super::notices::notices;
 use super::problems::{Problem, ProblemKind, problems};
 use super::service::{self, Service};
 use super::{Health, backlog, dual_primary};
+use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Backlog, Member, Overview};
 
@@ -50,6 +51,9 @@ pub(crate) struct Row {
     pub(crate) node: String,
     /// See [node states](concepts.md#node-states).
     pub(crate) role: Role,
+    /// Whether the node is meant to replicate now. A single primary is not, and neither is a node in standby or its only peer.
+    #[serde(default)]
+    pub(crate) should_replicate: bool,
     /// Whether both replication threads run, no filter is set, and the data needs no rebuild.
     pub(crate) replicating: bool,
     /// Whether this replica sends semi-sync acknowledgements.
@@ -131,9 +135,9 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
         summary,
         nodes,
         candidates,
-    } = match context.resource.is_dual_primary() {
-        true => dual_primary::assess(context, overview),
-        false => assess(context, overview),
+    } = match context.topology() {
+        Topology::DualPrimary => dual_primary::assess(context, overview),
+        Topology::Standalone | Topology::SinglePrimary => assess(context, overview),
     };
     let problems = problems(context, overview, (service, primary.as_deref()));
     let failover_safe = primary.is_some() && service != Service::PrimaryLost && failover.outcome == Outcome::Lossless;
@@ -150,7 +154,7 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
     }
     Summary {
         resource: context.resource.id.clone(),
-        dual_primary: context.resource.is_dual_primary(),
+        dual_primary: context.topology() == Topology::DualPrimary,
         summary,
         nodes,
         state,
@@ -200,6 +204,11 @@ impl Row {
     pub(crate) fn is_working_replica(&self) -> bool {
         self.role == Role::Replica && self.replicating
     }
+
+    /// Whether the server has a role, and replicates if it should.
+    pub(crate) fn works(&self) -> bool {
+        self.is_working_replica() || self.role == Role::Primary && (self.replicating || !self.should_replicate)
+    }
 }
 
 impl Summary {
@@ -227,9 +236,11 @@ pub(super) fn row(context: &ClusterContext, overview: &Overview, node: &str, pri
     let behind = replica
         .zip(primary)
         .and_then(|(member, primary)| Overview::distance(member, primary));
+    let role = role(context, member, node, is_primary);
     Row {
         node: node.to_owned(),
-        role: role(context, member, node, is_primary),
+        role,
+        should_replicate: !matches!(role, Role::Primary | Role::Standby),
         replicating: replica.is_some_and(Member::is_faithful),
         acknowledges: replica.is_some_and(|member| member.acknowledges),
         seconds_behind: replica.and_then(Member::lag).map(|lag| lag.as_secs()),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -27,7 +28,7 @@ enum Reply {
 }
 
 pub(crate) fn run(context: &ClusterContext, winner: Option<&str>, yes: bool) -> Result<Health> {
-    if !context.resource.is_dual_primary() {
+    if context.topology() != Topology::DualPrimary {
         let message = "--keep is for two primaries. This cluster has a single primary, whose rows are always kept: baton repair NODE";
         return Err(Error::State(message.to_owned()));
     }

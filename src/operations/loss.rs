@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -24,7 +25,7 @@ pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result
     if !await_fencing(context)? {
         return Ok(Health::Degraded);
     }
-    if context.resource.is_dual_primary() {
+    if context.topology() == Topology::DualPrimary {
         return accept_for_pair(context, lost);
     }
     let overview = context.overview()?;

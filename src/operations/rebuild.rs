@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use super::standby::{pause_now, resume};
 use super::{Answer, peer};
+use crate::cluster::topology::Topology;
 use crate::cluster::configuration::discarded_attribute;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
@@ -113,7 +114,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         }
         Answer::No(reason) => return refuse(&format!("The cluster state has changed in the meantime: {reason}")),
     };
-    if context.resource.is_dual_primary() {
+    if context.topology() == Topology::DualPrimary {
         let attribute = discarded_attribute(&context.resource.id);
         context.change(
             "attrd_updater",
@@ -162,7 +163,7 @@ fn plan(context: &ClusterContext, options: &Options, wanted_source: Option<&str>
     if context.is_only_primary_of_two(node) {
         return no(&format!("{node} is the only writable node: rebuild the other one."));
     }
-    if context.is_primary(node) && !context.resource.is_dual_primary() {
+    if context.needs_switchover(node) {
         return no(&format!("{node} is primary: run `baton switchover` first."));
     }
     let overview = context.overview()?;
@@ -268,7 +269,7 @@ fn source(context: &ClusterContext, overview: &Overview, node: &str, wanted: Opt
     let is_primary = |name: &str| context.is_primary(name);
     let mut able: Vec<&str> = Vec::new();
     for member in &overview.members {
-        let works = is_primary(&member.node) || member.is_faithful() && !context.resource.is_dual_primary();
+        let works = is_primary(&member.node) || member.is_faithful() && context.topology().has_switchover();
         if works
             && member.node != node
             && member.silence().is_none()

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::switchover::{self, carry_out, drain, plan};
 use super::{Answer, peer};
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::context::{self, ClusterContext, Standby};
 use crate::error::{Error, Result};
@@ -32,7 +33,7 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
         return Ok(Health::Fine);
     }
     context.settle()?;
-    let is_primary = context.is_primary(node) && !context.resource.is_dual_primary();
+    let is_primary = context.needs_switchover(node);
     output::say(&format!(
         "The server on {node} will be stopped until you run `baton unstandby {node}`."
     ));
@@ -82,7 +83,7 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
         ));
         return Ok(Health::Degraded);
     }
-    if context.is_primary(node) && !context.resource.is_dual_primary() {
+    if context.needs_switchover(node) {
         match plan(context, None)? {
             Answer::No(reason) => {
                 output::say_wrapped("", &reason);
@@ -126,7 +127,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         ));
         return Ok(Health::Degraded);
     }
-    let is_dual = context.resource.is_dual_primary();
+    let is_dual = context.topology() == Topology::DualPrimary;
     let how = if is_dual {
         "read-only until it has caught up"
     } else {
@@ -194,7 +195,7 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, yes: boo
         "The servers on {} will be restarted, one at a time.",
         nodes.join(", ")
     ));
-    if primary.is_some_and(|primary| nodes.contains(&primary)) && !context.resource.is_dual_primary() {
+    if nodes.iter().any(|node| context.needs_switchover(node)) {
         output::say("A switchover precedes the last restart: writes pause for about a second.");
     }
     context.name_others(&nodes);
@@ -235,8 +236,7 @@ fn options_are_valid(context: &ClusterContext, nodes: &[String]) -> bool {
     let mut are_valid = true;
     for node in nodes {
         // A single server's agent takes no requests, and nothing is lost by trying to start one that is down.
-        let is_clone = context.resource.is_promotable() || context.resource.is_dual_primary();
-        if !is_clone || !context.runs_on(&context.resource.id, node) {
+        if !context.topology().has_replication() || !context.runs_on(&context.resource.id, node) {
             continue;
         }
         match options::ask(&context.resource, &context.own_name, node, || context.probe(node)) {
@@ -261,7 +261,7 @@ fn options_are_valid(context: &ClusterContext, nodes: &[String]) -> bool {
 pub(crate) fn handover(limit: Duration) -> Result<Health> {
     for database in context::database_names(limit) {
         let mut context = ClusterContext::find(Some(&database), limit)?;
-        if context.resource.is_dual_primary() {
+        if context.topology() == Topology::DualPrimary {
             if let Err(error) = drain_before_shutdown(&mut context) {
                 output::say(&format!("This node is not drained: {error}"));
             }
@@ -315,7 +315,7 @@ impl ClusterContext {
 
     /// Whether this is the only writable node of a dual-primary pair.
     pub(crate) fn is_only_primary_of_two(&self, node: &str) -> bool {
-        self.resource.is_dual_primary()
+        self.topology() == Topology::DualPrimary
             && self
                 .nodes()
                 .iter()

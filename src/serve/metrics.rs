@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::health::problems::ProblemKind;
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
-use crate::health::summary::{Role, Row, Summary};
+use crate::health::summary::{Role, Row};
 use crate::mysql::history;
 use crate::sys::clock;
 
@@ -102,16 +102,13 @@ impl Metrics {
         self.labelled("problems_by_code", "Current problems and notices of the cluster.", "code", codes);
     }
 
-    fn node(&mut self, status: &Summary, row: &Row) {
+    fn node(&mut self, row: &Row) {
         let roles = Role::ALL.map(|role| (role.name().to_owned(), u8::from(role == row.role)));
         self.labelled("role", "Whether this node has the role.", "role", roles);
-        let has_peer = status.dual_primary && status.nodes.iter().all(|it| it.role != Role::Standby);
-        let is_replicating = match row.role {
-            Role::Primary if has_peer => row.replicating,
-            Role::Primary | Role::Standby => return,
-            _ => row.is_working_replica(),
-        };
-        let lag = row.seconds_behind.filter(|_| is_replicating);
+        if !row.should_replicate {
+            return;
+        }
+        let lag = row.seconds_behind.filter(|_| row.works());
         let lag = lag.map_or("+Inf".to_owned(), |seconds| seconds.to_string());
         self.single(
             "replica_lag_seconds",

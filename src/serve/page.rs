@@ -125,7 +125,7 @@ fn topology(status: &Summary) -> String {
     let mut replicas = String::new();
     for row in others {
         let (class, link) = match (
-            row.is_working_replica() || row.role == Role::Primary && row.replicating,
+            row.works() && row.replicating,
             row.acknowledges,
         ) {
             (true, true) => ("semi-sync", "semi-sync"),

@@ -129,7 +129,7 @@ fn one_of_two_primaries_has_a_lag_unless_its_peer_is_in_standby() {
         (Fault::ConnectionFails, Role::Standby, None),
     ] {
         let mut pair = snapshot("n2", 0, &[(1, fault)]);
-        pair.status.dual_primary = true;
+        pair.status.nodes[1].should_replicate = peer != Role::Standby;
         (pair.status.nodes[0].role, pair.status.nodes[1].role) = (peer, Role::Primary);
         let metrics = respond(&request("/metrics"), || Ok(pair)).body;
         let line = metrics.lines().find(|it| it.starts_with("baton_replica_lag_seconds"));

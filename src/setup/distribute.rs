@@ -12,6 +12,7 @@ use super::session::Session;
 use super::spec::CA_FILE;
 use super::spec::DUAL_PRIMARY_FILE;
 use super::vips::Vips;
+use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -53,9 +54,9 @@ pub(crate) fn apply_config(context: &mut ClusterContext, paths: &[PathBuf], yes:
         let title = "Reload the servers' TLS certificates";
         steps.extend(Step::on_each(title, Phase::Completion, nodes.iter().map(reload)));
     }
-    let title = match resource.is_dual_primary() {
-        true => "Restart the servers one at a time",
-        false => {
+    let title = match resource.topology() {
+        Topology::Standalone | Topology::DualPrimary => "Restart the servers one at a time",
+        Topology::SinglePrimary => {
             "Restart the servers one at a time. A switchover precedes the last restart: writes pause for about a second"
         }
     };

@@ -16,6 +16,7 @@ use super::names::Names;
 use super::spec::{ClusterSpec, Mode, Monitoring, Sbd};
 use super::timing::Timing;
 use super::vips::Vips;
+use crate::cluster::topology::Topology;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::Pairs;
 use crate::context::{ClusterContext, PATIENT};
@@ -114,7 +115,7 @@ impl SetupOptions {
     /// `cluster`: the cluster that runs baton's agent on this node, if any.
     pub(super) fn spec(&self, cluster: Option<&ClusterContext>, names: &Names) -> Result<ClusterSpec> {
         let mut spec = match (self.adopt, cluster) {
-            (true, None) => {
+            (Topology::DualPrimary, None) => {
                 let context = ClusterContext::around(PATIENT, adoptable_resource)?;
                 let (resource, kept) = (Box::new(context.resource.clone()), kept_parameters(&context));
                 self.adoption(&context, names, |_| Mode::Adopt { resource, kept })?
@@ -164,7 +165,9 @@ impl SetupOptions {
             .spec(mode, self.nodes.clone(), self.witness.clone(), vips, names)?;
         spec.data_from = self.data_from.as_ref().map(|node| names.host_name(node));
         spec.node_ids = corosync_conf()?.node_ids();
-        spec.dual_primary = self.dual_primary;
+        if self.dual_primary {
+            spec.topology = Topology::DualPrimary;
+        }
         check_topology(&spec, cluster)?;
         if cluster.is_some_and(ClusterContext::has_watchdogs) {
             spec.sbd = Sbd::AlreadyEnabled;
@@ -228,7 +231,7 @@ impl SetupOptions {
 
 impl AddOptions {
     pub(super) fn spec(&self, context: &ClusterContext, names: &Names) -> Result<ClusterSpec> {
-        if context.resource.is_dual_primary() {
+        if context.topology() == Topology::DualPrimary {
             return Err(Error::State(
                 "a dual-primary cluster has exactly two database nodes".to_owned(),
             ));
@@ -290,7 +293,7 @@ impl CommonOptions {
             has_fencing: mode.primary().is_some(),
             mode,
             nodes,
-            dual_primary: false,
+            topology: Topology::SinglePrimary,
             witness: witness.map(|node| names.host_name(&node)),
             node_ids: BTreeMap::new(),
             addresses: names.addresses.clone(),
@@ -310,13 +313,10 @@ impl CommonOptions {
 }
 
 fn check_topology(spec: &ClusterSpec, cluster: Option<&ClusterContext>) -> Result<()> {
-    let problem = match (
-        spec.dual_primary,
-        cluster.map(|context| context.resource.is_dual_primary()),
-    ) {
-        (true, Some(false)) => "this cluster has a single primary: to change that, run `baton remove --all` first",
-        (false, Some(true)) => "this cluster has two primaries: add --dual-primary, or run `baton remove --all` first",
-        (true, _) if spec.database_nodes().len() != 2 => {
+    let problem = match (spec.topology, cluster.map(ClusterContext::topology)) {
+        (Topology::DualPrimary, Some(Topology::Standalone | Topology::SinglePrimary)) => "this cluster has a single primary: to change that, run `baton remove --all` first",
+        (Topology::SinglePrimary, Some(Topology::DualPrimary)) => "this cluster has two primaries: add --dual-primary, or run `baton remove --all` first",
+        (Topology::DualPrimary, _) if spec.database_nodes().len() != 2 => {
             "--dual-primary needs exactly two servers; a third node can be a --witness"
         }
         _ => return Ok(()),

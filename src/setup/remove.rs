@@ -14,6 +14,7 @@ use super::plan::removal::Removal;
 use super::session::{self, Session};
 use super::task::Task;
 use super::vips::Vips;
+use crate::cluster::topology::Topology;
 use crate::cluster::configuration::Resource;
 use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
@@ -87,7 +88,7 @@ fn check_removable(context: &ClusterContext, node: &str) -> Result<bool> {
     let status = context.status()?.node(node);
     let problem = if !nodes.iter().any(|name| name == node) {
         format!("there is no node {node}; the nodes are {}", nodes.join(", "))
-    } else if context.resource.is_dual_primary() && context.nodes().iter().any(|name| name == node) {
+    } else if context.topology() == Topology::DualPrimary && context.nodes().iter().any(|name| name == node) {
         "a dual-primary cluster needs both database nodes: use `baton remove --all`".to_owned()
     } else if node == context.own_name {
         format!("run this command on a node that stays, not on {node}")
@@ -129,7 +130,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
         }
     }
     let overview = context.overview()?;
-    let is_diverging = |member: &&Member| context.resource.is_dual_primary() && member.has_stopped_applier();
+    let is_diverging = |member: &&Member| context.topology() == Topology::DualPrimary && member.has_stopped_applier();
     if let Some(member) = overview.members.iter().find(is_diverging) {
         let text = format!(
             "{} has stopped applying the writes of its peer, which would be lost. Follow `baton status` first. Nothing was changed.",

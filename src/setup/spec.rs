@@ -10,6 +10,7 @@ use super::connectivity::Connectivity;
 use super::fence::FenceDevice;
 use super::timing::Timing;
 use super::vips::Vips;
+use crate::cluster::topology::Topology;
 use crate::alerts::config::AlertConfig;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
@@ -98,8 +99,7 @@ pub(crate) struct ClusterSpec {
     pub(crate) mode: Mode,
     /// All nodes; the witness comes last.
     pub(crate) nodes: Vec<String>,
-    /// Both database nodes are writable.
-    pub(crate) dual_primary: bool,
+    pub(crate) topology: Topology,
     /// A node that votes, but runs no database.
     pub(crate) witness: Option<String>,
     /// The IDs of the nodes that are members already.

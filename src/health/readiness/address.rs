@@ -2,6 +2,7 @@
 
 use super::Seen;
 use super::finding::Finding;
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::cluster::configuration::{Constraint, Resource, writable_attribute};
 use crate::context::{ClusterContext, is_address};
@@ -23,7 +24,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         Finding::critical(Code::VipPlacement, text).next(super::finding::typed(&create(&placement(&context.resource, &address))))
     });
     // Without promotions, the location rule keeps an address from starting early.
-    let ordered = following.iter().filter(|_| !context.resource.is_dual_primary());
+    let ordered = following.iter().filter(|_| context.topology().has_switchover());
     let late = ordered.filter_map(|address| order(context, address));
     lost.chain(late).collect()
 }
@@ -31,7 +32,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
 /// The constraint that makes an address follow a database.
 fn placement(database: &Resource, address: &Resource) -> String {
     let (id, top) = (&address.id, &address.top);
-    if !database.is_dual_primary() {
+    if database.topology() != Topology::DualPrimary {
         return format!(
             "<rsc_colocation id=\"{id}-with-primary\" rsc=\"{top}\" with-rsc=\"{}\" with-rsc-role=\"Promoted\" \
              score=\"INFINITY\"/>",

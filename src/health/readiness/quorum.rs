@@ -5,6 +5,7 @@
 use super::Seen;
 use super::finding::Finding;
 use super::resource::set_meta;
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::cluster::votes::Votes;
@@ -52,7 +53,7 @@ fn split(context: &ClusterContext) -> Vec<Finding> {
         found.push(Finding::degraded(Code::FencingRace, text).fix(&fix));
     }
     let priority = context.resource.meta.get("priority").map(String::as_str);
-    if context.resource.is_dual_primary() {
+    if context.topology() == Topology::DualPrimary {
         // A clone without roles gives both nodes the same priority.
         let breaks_tie = |it: &Resource| it.id == it.top && is_set(it.meta.get("priority").map(String::as_str));
         if !context.configuration.resources().iter().any(breaks_tie) {

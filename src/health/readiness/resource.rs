@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::Seen;
 use super::finding::Finding;
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::cluster::xml::Element;
 use crate::context::ClusterContext;
@@ -32,7 +33,7 @@ fn clone(context: &ClusterContext) -> Vec<Finding> {
     let Ok(clone) = context.resource.context(&context.own_name, DEFAULT_TIMEOUT, &[]) else {
         return Vec::new();
     };
-    if !clone.promotable && !context.resource.is_dual_primary() {
+    if !context.topology().has_replication() {
         let text = format!(
             "{id} is not a promotable clone, so it cannot fail over to another node: see \
                  crm-examples/three-nodes.crm"
@@ -106,10 +107,9 @@ fn monitors(context: &ClusterContext) -> Option<Finding> {
 
 /// Every operation that the agent's metadata advises a timeout for.
 fn operations(context: &ClusterContext) -> Vec<Finding> {
-    let agent = if context.resource.is_dual_primary() {
-        &dual_primary::AGENT
-    } else {
-        &AGENT
+    let agent = match context.topology() {
+        Topology::Standalone | Topology::SinglePrimary => &AGENT,
+        Topology::DualPrimary => &dual_primary::AGENT,
     };
     let Ok(metadata) = Element::parse(agent.metadata) else {
         return Vec::new();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::finding::{Finding, typed};
 use super::{Seen, certificates, events, settings};
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::mysql::admin::overview::{Condition, Member, Overview};
 use crate::mysql::server::tables::Table;
@@ -27,7 +28,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     }));
     found.extend(differing(&versions.collect::<Vec<_>>()));
     let mut examined = overview.examine();
-    if seen.context.resource.is_dual_primary() {
+    if seen.context.topology() == Topology::DualPrimary {
         for one in &mut examined {
             // The agent checks that the offsets differ, and runs events on the first node only.
             if one.variables.remove("auto_increment_offset").as_deref() != Some("1") {

@@ -5,6 +5,7 @@ use std::net::UdpSocket;
 use std::time::{Duration, Instant};
 
 use super::overview::{Access, Member, Overview};
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::error::{Error, Result};
@@ -67,7 +68,7 @@ impl Overview {
         for member in &mut members {
             add_reports(member, &mut reports, epoch.as_ref());
         }
-        if resource.is_dual_primary() {
+        if resource.topology() == Topology::DualPrimary {
             find_mutual_acknowledgements(&mut members);
         }
         let overview = Overview {
@@ -102,9 +103,9 @@ impl Overview {
 }
 
 fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Reports> {
-    let host = || match resource.is_dual_primary() {
-        true => Host::in_cluster(context, config, None),
-        false => Host::open(context, config, None),
+    let host = || match resource.topology() {
+        Topology::DualPrimary => Host::in_cluster(context, config, None),
+        Topology::Standalone | Topology::SinglePrimary => Host::open(context, config, None),
     };
     let ((statuses, backlogs), (conditions, (failures, notices))) = both(
         || both(|| host()?.acker_statuses(), || host()?.backlogs()),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::options;
 use super::overview::{Condition, Hook, Member, Overview};
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::error::Result;
@@ -60,9 +61,9 @@ impl Host {
     pub(crate) fn look(resource: &Resource, own_name: &str, nodes: &[String]) -> Result<Host> {
         let (context, config) = config::of(resource, own_name, ASK)?;
         let checks = [
-            match resource.is_dual_primary() {
-                true => launch::check_program(&config),
-                false => launch::check_host(&context, &config),
+            match resource.topology() {
+                Topology::DualPrimary => launch::check_program(&config),
+                Topology::Standalone | Topology::SinglePrimary => launch::check_host(&context, &config),
             },
             config.admin.login().map(drop),
             config.replication.credentials.login().map(drop),
@@ -103,7 +104,7 @@ pub(crate) fn ignores_event_scheduler(resource: &Resource, own_name: &str) -> bo
     let Ok((_, config)) = config::of(resource, own_name, ASK) else {
         return false;
     };
-    if config.event_scheduler || !resource.is_promotable() {
+    if config.event_scheduler || resource.topology() != Topology::SinglePrimary {
         return false;
     }
     let options = daemon::configured_options(&config, Deadline::after(ASK));

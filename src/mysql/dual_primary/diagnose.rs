@@ -50,6 +50,14 @@ pub(super) fn diagnose(view: &View) -> Option<Condition> {
                  that node is permanently lost:"
             ),
         ),
+        Peer::Lost if server.read_only => (
+            Code::TooFewReplicas,
+            None,
+            format!(
+                "this node stays read-only until it has caught up with {name}, which is joining the cluster, or is lost and \
+                 not fenced yet"
+            ),
+        ),
         Peer::Lost if !server.waits_for_peer() => (
             Code::TooFewReplicas,
             None,

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::raise_score;
+use crate::cluster::topology::Topology;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::context::{self, ClusterContext, Standby};
 use crate::error::{Error, Result, seconds};
@@ -118,15 +119,15 @@ pub(crate) fn here(context: &mut ClusterContext, to: &str, standby: Standby) -> 
 }
 
 fn can_take_over(context: &ClusterContext, to: &str) -> bool {
-    if context.resource.is_dual_primary() {
-        return context.is_primary(to);
+    match context.topology() {
+        Topology::Standalone | Topology::SinglePrimary => context.score(to).is_some_and(|score| score >= 0),
+        Topology::DualPrimary => context.is_primary(to),
     }
-    context.score(to).is_some_and(|score| score >= 0)
 }
 
 /// Returns whether Pacemaker has a reason to move the clients now.
 fn request_move(context: &mut ClusterContext, to: &str, standby: Standby) -> Result<bool> {
-    if context.resource.is_dual_primary() {
+    if context.topology() == Topology::DualPrimary {
         context.refresh()?;
         let is_possible = can_take_over(context, to);
         if is_possible {
@@ -172,7 +173,7 @@ fn relay(context: &ClusterContext, to: &str, addresses: &[(IpAddr, u32)], mut re
     })?;
     // After a failed promotion, Pacemaker may start them on the read-only node for a moment.
     let epoch = stored::epoch(&Configuration::ask(&context.tools)?, &context.resource.id)?;
-    if context.resource.is_dual_primary() || epoch.is_some_and(|epoch| epoch.node == to) {
+    if context.topology() == Topology::DualPrimary || epoch.is_some_and(|epoch| epoch.node == to) {
         relays.iter().for_each(Relay::pass_on);
     }
     Ok(())

@@ -41,7 +41,7 @@ pub(crate) struct Plan {
 }
 
 pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: bool, yes: bool) -> Result<Health> {
-    if context.resource.is_dual_primary() {
+    if !context.topology().has_switchover() {
         output::say("Both nodes are primaries. To move clients away from one: baton standby NODE");
         return Ok(Health::Degraded);
     }

@@ -19,7 +19,7 @@ impl Layout<'_> {
         } else {
             String::new()
         };
-        let switches = !self.spec.dual_primary;
+        let switches = self.spec.topology.has_switchover();
         if !switches && !fences {
             return None;
         }

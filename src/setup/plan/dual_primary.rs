@@ -1,5 +1,6 @@
 //! The Pacemaker configuration for two writable servers. `crm-examples/dual-primary.crm` gives the reasons.
 
+use crate::cluster::topology::Topology;
 use crate::cluster::configuration::{DUAL_PRIMARY_AGENT, writable_attribute};
 use crate::cluster::crm::{Object, Operation, pairs};
 use crate::setup::spec::{ClusterSpec, default_resource};
@@ -11,7 +12,7 @@ const MONITOR_TIMEOUT: u32 = 30;
 
 /// Turns the configuration for a single primary into that for two, if the specification asks for that.
 pub(super) fn adapt(spec: &ClusterSpec, objects: Vec<Object>) -> Vec<Object> {
-    if !spec.dual_primary {
+    if spec.topology != Topology::DualPrimary {
         return objects;
     }
     let mut adapted = Vec::new();

@@ -1,6 +1,7 @@
 use super::steps_tests::{commands, dry_run, plan};
 use super::tests::{nodes, running, set, spec};
 use super::{dual_primary, resources};
+use crate::cluster::topology::Topology;
 use crate::cluster::crm;
 use crate::setup::spec::{ClusterSpec, default_resource};
 use crate::setup::timing::Timing;
@@ -8,7 +9,7 @@ use crate::setup::vips::Vips;
 
 fn pair() -> ClusterSpec {
     ClusterSpec {
-        dual_primary: true,
+        topology: Topology::DualPrimary,
         ..spec(2)
     }
 }
@@ -52,7 +53,7 @@ fn only_the_node_with_the_data_may_start_alone() {
 #[test]
 fn a_resumed_copy_gets_the_offset_that_the_running_node_does_not_have() {
     let spec = ClusterSpec {
-        dual_primary: true,
+        topology: Topology::DualPrimary,
         ..running("web1", &[1, 2])
     };
     for (running, copied) in [("1", "2"), ("2", "1")] {

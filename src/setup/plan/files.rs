@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::change::Change;
 use super::layout::Layout;
 use super::settings::{self, DEFAULTS_FILE, PERSISTED_FILE, Settings};
+use crate::cluster::topology::Topology;
 use crate::cluster::corosync::CorosyncConf;
 use crate::cluster::crm::pairs;
 use crate::mysql::admin::provision::{AdminLogin, Family};
@@ -62,7 +63,7 @@ impl Layout<'_> {
         }
         let text = settings::with_server_id(&text, group, self.server_ids[node]);
         changes.extend([Change::write(product.settings_file(), text), Change::Tune]);
-        if self.spec.dual_primary {
+        if self.spec.topology == Topology::DualPrimary {
             let (file, own) = (product.settings_file(), self.dual_primary_settings(node));
             changes.push(Change::write(
                 file.with_file_name(DUAL_PRIMARY_FILE),
@@ -86,7 +87,7 @@ impl Layout<'_> {
         let id = ("server_id".to_owned(), self.server_ids[&self.primary.node].to_string());
         let all = [vec![id], self.settings.clone(), settings::defaults(self.server)].concat();
         let mut lines = settings::changes(self.server, &all);
-        if self.spec.dual_primary {
+        if self.spec.topology == Topology::DualPrimary {
             lines.extend(settings::changes(
                 self.server,
                 &self.dual_primary_settings(&self.primary.node),

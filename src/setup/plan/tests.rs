@@ -6,6 +6,7 @@ use super::checks::LEAVE_BY_HAND;
 use super::layout::Layout;
 use super::steps::names;
 use super::warnings::warnings;
+use crate::cluster::topology::Topology;
 use crate::health::problems::Problem;
 use crate::mysql::admin::provision::{Installed, Product, Room, ServerSettings};
 use crate::platform::firewall::{self, Clients};
@@ -30,7 +31,7 @@ pub(super) fn net(last: u8, prefix: u8) -> IpNet {
 
 pub(super) fn spec(count: u8) -> ClusterSpec {
     ClusterSpec {
-        dual_primary: false,
+        topology: Topology::SinglePrimary,
         mode: Mode::Create,
         nodes: (1..=count).map(|id| format!("web{id}")).collect(),
         witness: None,

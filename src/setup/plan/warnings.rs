@@ -6,6 +6,7 @@ use super::layout::Layout;
 use super::servers::{MB, some_of};
 use super::settings::{self, Tls};
 use super::{access, cloud, source};
+use crate::cluster::topology::Topology;
 use crate::mysql::admin::provision::{OwnCertificate, ServerSettings};
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
@@ -26,7 +27,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
         ),
         _ => Some(format!("{} is already the primary, and stays online.", layout.primary.node)),
     });
-    let placement = if spec.dual_primary {
+    let placement = if spec.topology == Topology::DualPrimary {
         "run on one of the writable nodes"
     } else {
         "follow the primary"
@@ -120,7 +121,7 @@ fn new_vip(name: &str, vip: &Vip, placement: &str) -> Option<String> {
 
 fn new_cluster(layout: &Layout<'_>) -> Vec<String> {
     let mut lines = vec![tls(layout)];
-    if layout.spec.dual_primary {
+    if layout.spec.topology == Topology::DualPrimary {
         lines.push(format!(
             "Both nodes will be writable. If both change the same row at about the same time, an update may be lost without \
              an error, so a single primary is safer. Scheduled events run only on {}. See docs/dual-primary.md.",
@@ -231,11 +232,11 @@ impl Layout<'_> {
 pub(crate) fn repointing(layout: &Layout<'_>) -> Vec<String> {
     let (primary, vips, port) = (&layout.primary.node, &layout.spec.vips, layout.server.port);
     let mut text = match vips.primary.address() {
-        Some(vip) if layout.spec.dual_primary => format!(
+        Some(vip) if layout.spec.topology == Topology::DualPrimary => format!(
             "Applications can write to either node, port {port}. {} always leads to a writable one.",
             vip.addr()
         ),
-        None if layout.spec.dual_primary => format!("Applications can write to either node, port {port}."),
+        None if layout.spec.topology == Topology::DualPrimary => format!("Applications can write to either node, port {port}."),
         Some(vip) => format!("Point applications to {}, port {port}, not to localhost or a single node.", vip.addr()),
         None => "This cluster has no virtual IP. Point applications to a proxy or a DNS name that follows the primary, not to \
                  localhost or a single node: see docs/load-balancing.md."
