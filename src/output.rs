@@ -1,6 +1,7 @@
 //! What an administrator sees: text on stdout, in 80 columns, with colour on a terminal only; and the one question.
 
 use std::io::{BufRead, IsTerminal, Write};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use crate::error::{Error, Result};
@@ -91,6 +92,44 @@ pub(crate) fn table(rows: &[Vec<String>]) {
             .zip(&widths)
             .map(|(cell, width)| format!("{:<width$}", printable(cell)));
         say(cells.collect::<Vec<_>>().join("  ").trim_end());
+    }
+}
+
+/// Prints a line every few seconds until it is dropped, so that a long step does not look like a hang.
+pub(crate) struct Ticker(mpsc::Sender<String>);
+
+impl Ticker {
+    pub(crate) fn start() -> Ticker {
+        const INTERVAL: Duration = Duration::from_secs(10);
+        let (sender, news) = mpsc::channel();
+        let began = Instant::now();
+        std::thread::spawn(move || {
+            let (mut activity, mut due) = ("still working".to_owned(), INTERVAL);
+            loop {
+                match news.recv_timeout(due.saturating_sub(began.elapsed())) {
+                    Ok(text) => activity = text,
+                    Err(RecvTimeoutError::Disconnected) => return,
+                    Err(RecvTimeoutError::Timeout) => {
+                        // A progress bar may be on this line.
+                        let clear = if std::io::stdout().is_terminal() { "\r\x1b[K" } else { "" };
+                        say(&format!("{clear}    {} s: {}", began.elapsed().as_secs(), printable(&activity)));
+                        // After two minutes, once a minute.
+                        due = began.elapsed() + if due < 12 * INTERVAL { INTERVAL } else { 6 * INTERVAL };
+                    }
+                }
+            }
+        });
+        Ticker(sender)
+    }
+
+    pub(crate) fn during<T>(work: impl FnOnce() -> T) -> T {
+        let _ticker = Ticker::start();
+        work()
+    }
+
+    /// What the next lines say.
+    pub(crate) fn describe(&self, activity: String) {
+        let _ = self.0.send(activity);
     }
 }
 

@@ -21,7 +21,7 @@ use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::observer;
-use crate::operations::{conflict, loss, rebuild, repair, standby, switchover, tune};
+use crate::operations::{conflict, loss, rebuild, repair, standby, switchover, tune, verify};
 use crate::output::{self, Consent};
 use crate::redact;
 use crate::remote::join;
@@ -99,6 +99,8 @@ enum Command {
     },
     /// Check failover readiness and suggest fixes
     Doctor(doctor::Options),
+    /// Compare the rows of all nodes while applications write, and name the tables that differ
+    Verify(verify::Options),
     /// Collect logs, configuration and state of all nodes in a support archive, with secrets redacted
     Report(report::Options),
     /// Show, configure or test alerts by mail, webhook or program
@@ -269,6 +271,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Explain { node, json } => explain::run(&context()?, node.as_deref(), *json),
         Command::History { count, json } => history::run(&context()?, *count, *json),
         Command::Doctor(options) => doctor::run(context, *options),
+        Command::Verify(options) => verify::run(&mut context()?, options),
         Command::Report(options) => report::run(&context()?, options),
         Command::Alerts { command } => alerts::run(context, command.as_ref()),
         Command::Serve(options) => serve::run(options, arguments.resource.as_deref()),

@@ -1,5 +1,6 @@
 //! The verdict for two writable servers that replicate from each other.
 
+use super::comparison;
 use super::failover::{self, Outcome, Prediction};
 use super::problems::{Problem, ProblemKind, cure_command};
 use super::server_problems::{inaccessible, inspection, not_managed};
@@ -120,7 +121,10 @@ fn describe(context: &ClusterContext, service: Service, prediction: &Prediction)
     let reason = prediction.reason.as_deref().unwrap_or_default();
     match prediction.outcome {
         _ if service == Service::NoQuorum => failover::restore_quorum(context),
-        Outcome::Lossless => "A failover now loses no commit. Whether the rows are equal is not checked.".to_owned(),
+        Outcome::Lossless => {
+            let rows = comparison::describe(&comparison::record(context));
+            format!("A failover now loses no commit. {rows}")
+        }
         Outcome::MayLose => format!("A failover now may lose transactions: {reason}."),
         Outcome::Impossible => format!("A failover now is impossible: {reason}."),
         Outcome::Unknown => format!("The outcome of a failover is unknown: {reason}."),

@@ -4,6 +4,7 @@
 //! `snapshot.rs` is the verdict for alerts and HTTP. `readiness/` has the checks of `baton doctor`, which also query the nodes.
 
 pub(crate) mod backlog;
+pub(crate) mod comparison;
 mod dual_primary;
 pub(crate) mod failover;
 mod hooks;

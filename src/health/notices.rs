@@ -1,5 +1,6 @@
 //! What an administrator should act on, although the service and a failover work. A notice does not change the state.
 
+use super::comparison;
 use super::problems::Problem;
 use crate::code::Code;
 use crate::context::ClusterContext;
@@ -43,6 +44,7 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         };
         found.push(Problem::on(node, text, Some(next)).coded(Code::RestartNeeded));
     }
+    found.extend(comparison::skipped(&comparison::record(context)));
     found
 }
 

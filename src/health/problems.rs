@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::service::Service;
-use super::{dual_primary, server_problems};
+use super::{comparison, dual_primary, server_problems};
 use crate::cluster::topology::Topology;
 use crate::cluster::configuration::Resource;
 use crate::cluster::status::{FenceResult, Node, Status};
@@ -156,6 +156,7 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
         let text = format!("cannot read the agents' reports: {error}");
         found.push(Problem::on(&context.own_name, text, None).coded(Code::PacemakerBusy));
     }
+    found.extend(comparison::differences(context, &comparison::record(context)));
     found.extend(leftover_constraints(context));
     found.extend(accepted_loss(context, overview));
     found

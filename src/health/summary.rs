@@ -6,7 +6,7 @@ use super::failover::{self, Candidate, Outcome, Prediction};
 use super::notices::notices;
 use super::problems::{Problem, ProblemKind, problems};
 use super::service::{self, Service};
-use super::{Health, backlog, dual_primary};
+use super::{Health, backlog, comparison, dual_primary};
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Backlog, Member, Overview};
@@ -32,6 +32,9 @@ pub(crate) struct Summary {
     pub(crate) failover_safe: bool,
     /// Estimated seconds without writes if the primary's server crashed now; null if unknown, or without a successor.
     pub(crate) failover_seconds: Option<u64>,
+    /// When `baton verify` last compared all rows, in RFC 3339 format (UTC); null if it never has.
+    #[serde(default)]
+    pub(crate) verified_at: Option<String>,
     /// The first two lines of the text output.
     pub(crate) summary: [String; 2],
     /// One entry for each database node.
@@ -162,6 +165,7 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
         failover,
         failover_safe,
         failover_seconds,
+        verified_at: comparison::record(context).at,
         problems,
         notices: notices(context, overview),
         candidates,

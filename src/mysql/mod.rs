@@ -20,6 +20,7 @@ pub(crate) mod reseed;
 pub(crate) mod server;
 mod state;
 pub(crate) mod stored;
+pub(crate) mod verify;
 
 pub(crate) use decide::score;
 

@@ -10,6 +10,7 @@ mod repair_state;
 pub(crate) mod standby;
 pub(crate) mod switchover;
 pub(crate) mod tune;
+pub(crate) mod verify;
 
 /// Something that may be refused, with the reason.
 pub(crate) enum Answer<T> {

@@ -19,6 +19,7 @@ use unit_file::Setting;
 
 /// The last one hands the primary role over before Pacemaker stops.
 pub(crate) const CLUSTER: [&str; 3] = ["corosync.service", "pacemaker.service", "baton-handover.service"];
+pub(crate) const VERIFY_TIMER: &str = "baton-verify.timer";
 pub(crate) const OBSERVER: &str = "baton-observer.service";
 pub(crate) const SERVE: &str = "baton-serve.service";
 pub(crate) const KEEPALIVED: &str = "keepalived.service";

@@ -93,6 +93,9 @@ impl Metrics {
             "Replicas that acknowledge commits.",
             acknowledging,
         );
+        if let Some(at) = status.verified_at.as_deref().and_then(clock::unix_seconds_of) {
+            self.single("verified_timestamp_seconds", "When the rows of all nodes were last compared.", at);
+        }
         let counts = KINDS.map(|kind| (name(&kind), status.alarming().filter(|it| it.kind == kind).count()));
         self.labelled("problems", "Current problems of the cluster.", "kind", counts);
         let mut codes: BTreeMap<String, usize> = BTreeMap::new();

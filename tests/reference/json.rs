@@ -11,6 +11,7 @@ use crate::cli::explain::Explanation;
 use crate::health::Health;
 use crate::health::summary::Summary;
 use crate::mysql::history::Promotion;
+use crate::operations::verify::Report;
 
 const INTRODUCTION: &str = "# JSON output and exit codes
 
@@ -30,6 +31,7 @@ pub(super) fn page() -> String {
         section::<Explanation>("explain", "An array with one object for each explained node."),
         section::<Promotion>("history", "An array with one object for each promotion, newest first."),
         section::<Diagnosis>("doctor", "One object."),
+        section::<Report>("verify", "One object."),
         section::<Alert>(
             "alerts",
             "What a [webhook or program](alerts.md) receives. The field `text` has the whole message for a chat.",

@@ -31,7 +31,7 @@ CONF
 }
 
 replica_grants() {
-    echo "GRANT REPLICATION SLAVE, REPLICA MONITOR, PROCESS ON *.* TO replica@'%';"
+    echo "GRANT SELECT, REPLICATION SLAVE, REPLICA MONITOR, PROCESS ON *.* TO replica@'%';"
 }
 
 # Without a binary log there is no GTID: every node starts at the same, empty position.

@@ -24,7 +24,7 @@ CONF
 
 # CONNECTION_ADMIN: offline_mode must not cut replication. BACKUP_ADMIN: `baton rebuild` copies this server's data.
 replica_grants() {
-    echo "GRANT REPLICATION SLAVE, REPLICATION CLIENT, CONNECTION_ADMIN, BACKUP_ADMIN ON *.* TO replica@'%';"
+    echo "GRANT SELECT, REPLICATION SLAVE, REPLICATION CLIENT, CONNECTION_ADMIN, BACKUP_ADMIN ON *.* TO replica@'%';"
 }
 
 # The administrator is known by the operating system's account, as in the package's own data directory.

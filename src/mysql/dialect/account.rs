@@ -8,6 +8,8 @@ use crate::mysql::connection::Connection;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Duty {
     Replicate,
+    /// `baton verify`.
+    Compare,
     Administer,
     /// Also enables the events of other definers.
     AdministerWithEvents,
@@ -24,6 +26,7 @@ const CLOCK: &str = "SELECT CAST(1000 * UNIX_TIMESTAMP(NOW(6)) AS SIGNED) AS mil
 /// In the words in which the servers list them; GRANT knows these too.
 const fn needed(family: Family, duty: Duty) -> &'static [&'static str] {
     match (family, duty) {
+        (_, Duty::Compare) => &["SELECT"],
         (Family::MariaDb, Duty::Replicate) => &["REPLICATION SLAVE", "SLAVE MONITOR", "PROCESS"],
         (Family::MariaDb, Duty::Administer | Duty::AdministerWithEvents) => &[
             "SUPER",

@@ -110,11 +110,12 @@ impl Product {
         series(self) == series(donor) && (self.version == donor.version || !needs_same_patch)
     }
 
+    /// `SELECT` is for `baton verify`.
     pub(crate) fn replica_privileges(self) -> &'static str {
         match self.family {
-            Family::MariaDb => "REPLICATION SLAVE, REPLICA MONITOR, PROCESS",
+            Family::MariaDb => "SELECT, REPLICATION SLAVE, REPLICA MONITOR, PROCESS",
             // The last one is for `baton rebuild`.
-            Family::MySql => "REPLICATION SLAVE, REPLICATION CLIENT, CONNECTION_ADMIN, BACKUP_ADMIN",
+            Family::MySql => "SELECT, REPLICATION SLAVE, REPLICATION CLIENT, CONNECTION_ADMIN, BACKUP_ADMIN",
         }
     }
 

@@ -166,6 +166,7 @@ fn turn_off(unit: &str) -> Result<()> {
 }
 
 fn leave_cluster() -> Result<()> {
+    turn_off(systemd::VERIFY_TIMER)?;
     turn_off(systemd::SERVE)?;
     turn_off(systemd::OBSERVER)?;
     files::remove(&ledger_file(&default_resource().id))?;

@@ -1,0 +1,66 @@
+//! What the last comparison of the nodes' rows has found. It stays a problem until another comparison finds them equal.
+
+use std::collections::BTreeSet;
+
+use super::problems::Problem;
+use crate::cluster::topology::Topology;
+use crate::code::Code;
+use crate::context::ClusterContext;
+use crate::mysql::verify::record::{Record, Scope};
+use crate::sys::clock;
+
+/// How many tables are named.
+const NAMED: usize = 5;
+
+pub(super) fn record(context: &ClusterContext) -> Record {
+    Record::read(&context.configuration, &context.resource.id)
+}
+
+pub(crate) fn differences(context: &ClusterContext, record: &Record) -> Option<Problem> {
+    let Some(first) = record.differences.first() else {
+        let text = "more tables differed between the nodes than were compared again. Compare all of them:";
+        let problem = Problem::everywhere(text, Some("baton verify".to_owned())).coded(Code::DataDiffers);
+        return record.has_more.then_some(problem);
+    };
+    let tables = names(record.differences.iter().map(|it| it.table.to_string()).collect());
+    let mut text = format!("these tables differ between the nodes: {tables}. ");
+    if record.differences.iter().any(|it| it.scope == Scope::SchemaChange) {
+        text += "This was found after a schema change, which has probably crossed writes on the other node. ";
+    }
+    let nodes: BTreeSet<&String> = record.differences.iter().flat_map(|it| &it.nodes).collect();
+    let mut commands = vec!["baton verify    # names differing rows, and clears this once they are equal".to_owned()];
+    if context.topology() == Topology::DualPrimary {
+        text += "Correct the rows by writing them again. If that is not possible, rebuild the node that has the wrong ones:";
+        commands.push("baton rebuild NODE".to_owned());
+    } else if context.is_primary(&first.reference) {
+        text += "Copy any rows that you need from the replica to the primary, and rebuild the replica. Its old data is kept:";
+        commands.splice(0..0, nodes.iter().map(|node| format!("baton rebuild {node}")));
+    } else {
+        text += &format!("{} was the primary at that time. Compare them again:", first.reference);
+    }
+    Some(Problem::everywhere(text, Some(commands.join("\n"))).coded(Code::DataDiffers))
+}
+
+pub(super) fn skipped(record: &Record) -> Option<Problem> {
+    let reason = &record.skipped.first()?.reason;
+    let tables = names(record.skipped.iter().map(|it| it.table.to_string()).collect());
+    let text = format!("the last comparison left out {tables}: {reason}. To try again:");
+    Some(Problem::everywhere(text, Some("baton verify".to_owned())).coded(Code::NotCompared))
+}
+
+/// A sentence for the status of two primaries, whose rows can differ although replication works.
+pub(super) fn describe(record: &Record) -> String {
+    match &record.at {
+        _ if !record.differences.is_empty() || record.has_more => "But the rows differ.".to_owned(),
+        Some(at) => format!("The rows were last compared on {}.", clock::local(at)),
+        None => "`baton verify` checks whether the rows are equal.".to_owned(),
+    }
+}
+
+fn names(mut tables: Vec<String>) -> String {
+    tables.sort();
+    tables.dedup();
+    let more = if tables.len() > NAMED { " and more" } else { "" };
+    tables.truncate(NAMED);
+    tables.join(", ") + more
+}
