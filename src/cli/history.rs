@@ -1,5 +1,7 @@
 //! `baton history [N]`: the last failovers and switchovers, from any node, also months later.
 
+use crate::cluster::topology::Topology;
+use crate::mysql::dual_primary::incidents;
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
@@ -11,6 +13,31 @@ use crate::output::{self, Colour};
 use crate::sys::clock;
 
 pub(super) fn run(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {
+    match context.topology() {
+        Topology::Standalone | Topology::SinglePrimary => list_promotions(context, count, json),
+        Topology::DualPrimary => list_incidents(context, count, json),
+    }
+}
+
+fn list_incidents(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {
+    let mut incidents = incidents::all(&context.configuration, context.cluster.as_ref().ok(), &context.resource.id);
+    incidents.reverse();
+    incidents.truncate(count);
+    if json {
+        output::say(&shown(&incidents)?);
+        return Ok(Health::Fine);
+    }
+    if incidents.is_empty() {
+        output::say("No crash or fencing is on record.");
+    }
+    for incident in &incidents {
+        let title = format!("{}  {}  ", clock::local(&incident.at), incident.node);
+        output::say_wrapped(&title, &incident.cause);
+    }
+    Ok(Health::Fine)
+}
+
+fn list_promotions(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {
     let mut promotions = promotions::recent(context);
     promotions.truncate(count);
     let unreadable = unreadable_state(context);

@@ -88,7 +88,7 @@ enum Command {
         #[arg(long)]
         json: bool,
     },
-    /// List recent failovers and switchovers, with their cause, data loss and timing
+    /// List recent failovers and switchovers, with their cause, data loss and timing; with two primaries, crashes and fencing
     History {
         /// Number of entries to show
         #[arg(default_value_t = 5)]

@@ -7,7 +7,7 @@ mod attributes;
 pub(crate) mod configuration;
 pub(crate) mod corosync;
 pub(crate) mod crm;
-mod dependents;
+mod failures;
 pub(crate) mod fencing;
 mod published;
 pub(crate) mod readers;

@@ -158,7 +158,11 @@ pub(crate) struct Running {
 impl Cluster {
     /// None in a partition without quorum.
     pub(crate) fn running(&self) -> Result<Option<Running>> {
-        Ok(Status::ask(&self.tools)?.running(&self.resource))
+        Ok(self.status()?.running(&self.resource))
+    }
+
+    pub(crate) fn status(&self) -> Result<Status> {
+        Status::ask(&self.tools)
     }
 }
 

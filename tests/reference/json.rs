@@ -10,6 +10,7 @@ use crate::cli::doctor::Diagnosis;
 use crate::cli::explain::Explanation;
 use crate::health::Health;
 use crate::health::summary::Summary;
+use crate::mysql::dual_primary::incidents::Incident;
 use crate::mysql::history::Promotion;
 use crate::operations::verify::Report;
 
@@ -30,6 +31,7 @@ pub(super) fn page() -> String {
         section::<Summary>("status", "One object."),
         section::<Explanation>("explain", "An array with one object for each explained node."),
         section::<Promotion>("history", "An array with one object for each promotion, newest first."),
+        section::<Incident>("history with two primaries", "An array with one object for each incident, newest first."),
         section::<Diagnosis>("doctor", "One object."),
         section::<Report>("verify", "One object."),
         section::<Alert>(

@@ -16,6 +16,7 @@ mod decide;
 mod decide_tests;
 mod diagnose;
 mod host;
+pub(crate) mod incidents;
 mod lifecycle;
 pub(super) mod membership;
 pub(super) mod monitor;
@@ -23,6 +24,7 @@ pub(super) mod node;
 mod observe;
 pub(crate) mod record;
 pub(crate) mod resolve;
+mod schema_changes;
 
 use std::process::ExitCode;
 
@@ -54,7 +56,10 @@ pub(crate) const AGENT: Agent = Agent {
 };
 
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
-    ocf::serve(&AGENT, arguments)
+    match arguments.first() {
+        Some(word) if word == schema_changes::ACTION => schema_changes::main(),
+        Some(_) | None => ocf::serve(&AGENT, arguments),
+    }
 }
 
 fn run(action: Action, context: &Context) -> Result<Outcome> {
@@ -91,6 +96,10 @@ fn recurring_monitor(pair: &PairHost<'_>) -> Result<Outcome> {
         );
         best_effort("reopen rotated logs", rotation::reopen_rotated_logs(pair.config));
         best_effort("start a refused virtual IP again", address::retry_refused(pair));
+        best_effort("record failures in the history", incidents::record(pair, &outcome));
+        best_effort("look for schema changes", schema_changes::check(pair));
+    } else {
+        best_effort("note the failure for the history", incidents::forget_check(pair));
     }
     Ok(outcome)
 }

@@ -79,9 +79,11 @@ impl Node<'_> {
 
     /// A physical copy has the same events enabled as its source, so only one node may run them.
     pub(super) fn runs_events(&self) -> Result<bool> {
-        if !self.resource.config.event_scheduler {
-            return Ok(false);
-        }
+        Ok(self.resource.config.event_scheduler && self.is_first()?)
+    }
+
+    /// The first node does what only one of them may do.
+    pub(super) fn is_first(&self) -> Result<bool> {
         let settings = self.pair.own_settings()?;
         Ok(settings
             .get("auto_increment_offset")

@@ -16,14 +16,17 @@ pub(crate) enum Guarded {
     Role,
     /// Held by an audit, and by a repair that removes GTIDs.
     Positions,
+    /// Held by the comparison after a schema change.
+    Comparison,
 }
 
 impl Host<'_> {
-    pub(super) fn try_lock(&self, guarded: Guarded) -> Result<Option<Lock>> {
+    pub(crate) fn try_lock(&self, guarded: Guarded) -> Result<Option<Lock>> {
         files::private_directory(Path::new(RUN_DIRECTORY))?;
         Lock::try_take(&self.mark(match guarded {
             Guarded::Role => "role.lock",
             Guarded::Positions => "positions.lock",
+            Guarded::Comparison => "comparison.lock",
         }))
     }
 

@@ -46,7 +46,7 @@ impl Host<'_> {
         self.is_due(what, PERIOD)
     }
 
-    fn is_due(&self, what: &str, period: Duration) -> Result<bool> {
+    pub(crate) fn is_due(&self, what: &str, period: Duration) -> Result<bool> {
         let path = self.mark(what);
         if age(&path).is_some_and(|age| age < period) {
             return Ok(false);

@@ -1,11 +1,43 @@
-//! The resources that run with the primary, and the nodes that they may not run on.
+//! Failed actions in the CIB, and the bans that affect the placement of the primary.
 
 use super::configuration::{Configuration, PROMOTED, Resource};
 
 /// Pacemaker's value of `INFINITY`.
 const INFINITY: u64 = 1_000_000;
 
+pub(crate) struct FailedAction {
+    pub(crate) node: String,
+    pub(crate) operation: String,
+    pub(crate) reason: String,
+    /// Seconds since 1970.
+    pub(crate) at: i64,
+}
+
 impl Configuration {
+    /// The last failure of a resource on each node, until it is cleaned up. An unexpected result of a probe is none.
+    pub(crate) fn last_failures(&self, resource: &str) -> Vec<FailedAction> {
+        let mut found = Vec::new();
+        for node in self.nodes() {
+            for action in self.node_state(&node).map(|it| it.all("lrm_rsc_op")).unwrap_or_default() {
+                let is_probe = action.text("operation") == "monitor" && action.text("interval") == "0";
+                if action.text("id") != format!("{resource}_last_failure_0") || is_probe {
+                    continue;
+                }
+                let reason = match action.text("exit-reason") {
+                    "" => format!("the agent exited with code {}", action.text("rc-code")),
+                    reason => reason.to_owned(),
+                };
+                found.push(FailedAction {
+                    node: node.clone(),
+                    operation: action.text("operation").to_owned(),
+                    reason,
+                    at: action.text("last-rc-change").parse().unwrap_or_default(),
+                });
+            }
+        }
+        found
+    }
+
     /// The resources that must run with the primary of this database, and whose preferences count for its placement.
     pub(crate) fn dependents_of(&self, database: &Resource) -> Vec<Resource> {
         let mut resources = self.resources();

@@ -1,0 +1,110 @@
+//! The history of a pair: failed actions and fencing. Pacemaker forgets both, so the monitors copy them to a cluster option.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::host::PairHost;
+use crate::cluster::configuration::Configuration;
+use crate::cluster::escape_non_ascii;
+use crate::cluster::status::{FenceResult, Status};
+use crate::error::{Error, Result};
+use crate::format;
+use crate::mysql::agent::host::fact;
+use crate::mysql::node::Store;
+use crate::ocf::Outcome;
+use crate::sys::clock;
+
+const OPTION: &str = "incidents";
+const KEPT: usize = 20;
+/// A change of the CIB makes Pacemaker start over, which must not delay the virtual IP.
+const SETTLED: Duration = Duration::from_secs(4);
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Incident {
+    /// The time, in RFC 3339 format (UTC).
+    pub(crate) at: String,
+    /// The affected node.
+    pub(crate) node: String,
+    /// What has happened. Later versions may add values.
+    pub(crate) event: Event,
+    /// Description for people; the wording may change.
+    pub(crate) cause: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Event {
+    /// The server crashed or hung, or did not start or stop.
+    ServerFailed,
+    /// The node was fenced.
+    Fenced,
+    /// Anything else.
+    #[serde(other)]
+    Other,
+}
+
+/// Oldest first. An unreadable list is empty: nothing depends on it.
+pub(crate) fn stored(cib: &Configuration, resource: &str) -> Vec<Incident> {
+    let text = cib.option(&fact(resource, OPTION));
+    text.and_then(|text| format::list(text).ok()).unwrap_or_default()
+}
+
+/// The stored incidents and those that Pacemaker knows, oldest first.
+pub(crate) fn all(cib: &Configuration, status: Option<&Status>, resource: &str) -> Vec<Incident> {
+    let mut found = stored(cib, resource);
+    for failure in cib.last_failures(resource) {
+        found.push(Incident {
+            at: clock::stamp_of(failure.at),
+            node: failure.node,
+            event: Event::ServerFailed,
+            cause: match failure.operation.as_str() {
+                "monitor" => format!("the server failed: {}", failure.reason),
+                operation => format!("the server's {operation} failed: {}", failure.reason),
+            },
+        });
+    }
+    for attempt in status.iter().flat_map(|status| &status.fencing) {
+        let (cause, at) = match (attempt.result, attempt.completed) {
+            (FenceResult::Fenced, Some(at)) => ("the node was fenced", at),
+            (FenceResult::Confirmed, Some(at)) => ("an administrator confirmed that the node is off", at),
+            _ => continue,
+        };
+        found.push(Incident {
+            at: clock::stamp_of(at),
+            node: attempt.target.clone(),
+            event: Event::Fenced,
+            cause: cause.to_owned(),
+        });
+    }
+    found.sort();
+    found.dedup_by(|one, other| (&one.at, &one.node, one.event) == (&other.at, &other.node, other.event));
+    found.split_off(found.len().saturating_sub(KEPT))
+}
+
+/// Called by each monitor that finds the server working. Every incident changes what the monitors find, so only then is Pacemaker asked.
+pub(super) fn record(pair: &PairHost<'_>, outcome: &Outcome) -> Result<()> {
+    let (host, instance) = (&pair.host, &pair.context.instance);
+    let finding = outcome.reason.as_deref().unwrap_or("none");
+    if host.unchanged_for("finding", finding)? < SETTLED {
+        return forget_check(pair);
+    }
+    if host.is_marked(OPTION, "recorded")? {
+        return Ok(());
+    }
+    let cib = pair.cluster.configuration()?;
+    let incidents = all(&cib, Some(&pair.cluster.status()?), instance);
+    if incidents != stored(&cib, instance) {
+        let entries: Vec<_> = incidents.iter().map(format::versioned).collect();
+        let json = serde_json::to_string(&entries).map_err(|error| Error::os("encoding the history", error))?;
+        pair.cluster.set_property(&fact(instance, OPTION), &escape_non_ascii(&json))?;
+    }
+    host.mark_as(OPTION, "recorded")
+}
+
+/// Makes a later monitor ask Pacemaker again.
+pub(super) fn forget_check(pair: &PairHost<'_>) -> Result<()> {
+    pair.host.mark_as(OPTION, "")
+}

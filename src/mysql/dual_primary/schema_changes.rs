@@ -1,0 +1,152 @@
+//! Compares a table on both nodes after its columns have changed.
+//!
+//! Replicated rows are applied by column position. Those that the peer wrote before it got the change can end up in the wrong
+//! columns without any error. The monitor of the first node notices the statement, and a background process compares.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::AGENT;
+use super::host::PairHost;
+use crate::cluster::Tools;
+use crate::error::{Error, Result};
+use crate::format;
+use crate::mysql::agent::host::locks::Guarded;
+use crate::mysql::agent::host::{Host, directory};
+use crate::mysql::config::Config;
+use crate::mysql::dialect::table::checksum::{self, TableName};
+use crate::mysql::node::{LocalServer, Pair};
+use crate::mysql::server::connect;
+use crate::mysql::state::Liveness;
+use crate::mysql::verify::record::{self, Scope};
+use crate::mysql::verify::{Comparison, Verdict};
+use crate::ocf::env::{Context, Env};
+use crate::ocf::log;
+use crate::sys::deadline::Deadline;
+use crate::sys::{command, files};
+
+/// The hidden action of the background process.
+pub(super) const ACTION: &str = "compare-changed-tables";
+/// The mark with the [`activity`] that has been dealt with.
+const CHECKED: &str = "schema-checked";
+const INTERVAL: Duration = Duration::from_secs(5);
+const ASK: Duration = Duration::from_secs(2);
+/// MariaDB opens the definition of every table to list their columns.
+const LISTING: Duration = Duration::from_secs(600);
+/// After a comparison that replication has interrupted.
+const RETRY: Duration = Duration::from_secs(30);
+
+/// The tables' columns at the last check.
+#[derive(Serialize, Deserialize)]
+struct Baseline {
+    layouts: Vec<(TableName, u64)>,
+}
+
+fn baseline_path(instance: &str) -> PathBuf {
+    directory(instance).join("table-layouts.json")
+}
+
+/// Changes with each schema change, and with a restart, which resets the server's counters.
+fn activity(host: &Host<'_>, config: &Config) -> Result<String> {
+    let Liveness::Running(process) = host.liveness()? else {
+        return Err(Error::State("the server is not running".to_owned()));
+    };
+    let counts = checksum::schema_activity(&mut connect::local_connection(config, ASK)?)?;
+    Ok(format!("{} {counts}", process.pid))
+}
+
+/// Called by each monitor that finds the server working.
+pub(super) fn check(pair: &PairHost<'_>) -> Result<()> {
+    let host = &pair.host;
+    if !host.is_due("schema", INTERVAL)? || !pair.node().is_first()? {
+        return Ok(());
+    }
+    if host.is_marked(CHECKED, &activity(host, pair.config)?)? || host.try_lock(Guarded::Comparison)?.is_none() {
+        return Ok(());
+    }
+    if !connect::local(pair.config, ASK)?.observe()?.is_paired() {
+        return Ok(());
+    }
+    let nowhere = File::options().write(true).open("/dev/null");
+    let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
+    command::respawn(AGENT.name, &[ACTION.to_owned()], nowhere.into())
+}
+
+/// The background process, in the environment of the monitor.
+pub(super) fn main() -> ExitCode {
+    let env = Env::from_process();
+    log::open(&env, AGENT.name);
+    if let Err(error) = run(env) {
+        log::warning(&format!("cannot compare the tables that have changed: {error}"));
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
+}
+
+fn run(env: Env) -> Result<()> {
+    // Pacemaker kills the whole process group of an action that takes too long.
+    nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
+    let context = Context::new(env, AGENT.params)?;
+    let config = Config::from(&context)?;
+    let pair = PairHost::open(&context, &config)?;
+    let Some(_lock) = pair.host.try_lock(Guarded::Comparison)? else {
+        return Ok(());
+    };
+    let result = compare_changed(&pair);
+    if result.is_err() {
+        Deadline::after(RETRY).pause(RETRY);
+    }
+    result
+}
+
+fn compare_changed(pair: &PairHost<'_>) -> Result<()> {
+    let (instance, config) = (&pair.context.instance, pair.config);
+    let nodes = [pair.cluster.node.clone(), pair.peer()?.name];
+    let activity = activity(&pair.host, config)?;
+    let layouts = checksum::layouts(&mut connect::local_connection(config, LISTING)?)?;
+    let stored = files::read(&baseline_path(instance))?;
+    if let Some(baseline) = stored.and_then(|json| format::value::<Baseline>(json).ok()) {
+        let before = BTreeMap::from_iter(baseline.layouts);
+        let mut changed: Vec<&TableName> = layouts.keys().collect();
+        changed.retain(|table| before.get(*table) != layouts.get(*table));
+        if !changed.is_empty() {
+            let verdicts = compare(config, &nodes, &changed)?;
+            let tools = Tools::new(pair.context.sbin_dir(), Deadline::after(LISTING));
+            record::store(&tools, instance, &nodes, &verdicts, Scope::SchemaChange)?;
+            log::info(&format!("compared {} tables whose definition has changed", verdicts.len()));
+        }
+    }
+    let layouts = layouts.into_iter().collect();
+    let json = serde_json::to_vec(&format::versioned(&Baseline { layouts }));
+    let json = json.map_err(|error| Error::os("encoding the tables' layouts", error))?;
+    files::private_directory(&directory(instance))?;
+    files::replace(&baseline_path(instance), &json)?;
+    pair.host.mark_as(CHECKED, &activity)
+}
+
+/// What another attempt would not overcome is a verdict, so that `baton status` reports it.
+fn compare(config: &Config, nodes: &[String; 2], changed: &[&TableName]) -> Result<BTreeMap<TableName, Verdict>> {
+    let attempt = || {
+        let mut comparison = Comparison::with(config, &nodes[0], nodes)?;
+        let mut verdicts = BTreeMap::new();
+        for table in comparison.tables()? {
+            if changed.binary_search(&&table).is_ok() {
+                let verdict = comparison.compare(&table)?;
+                verdicts.insert(table, verdict);
+            }
+        }
+        Ok(verdicts)
+    };
+    match attempt() {
+        Err(error @ (Error::NoPermission { .. } | Error::Silent { .. })) => {
+            let verdict = Verdict::NotCompared(error.to_string());
+            Ok(changed.iter().map(|table| ((*table).clone(), verdict.clone())).collect())
+        }
+        other => other,
+    }
+}
