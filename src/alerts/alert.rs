@@ -7,6 +7,9 @@ use crate::error::seconds;
 use crate::health::problems::ProblemKind;
 use crate::health::{Health, promotions};
 use crate::mysql::history::{self, Promotion};
+use crate::sys::clock;
+
+const LATE_SECONDS: i64 = 60;
 
 /// Also the JSON that webhooks and programs get. Fields may be added, none is renamed or removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +93,18 @@ impl Alert {
             next: Vec::new(),
             promotion: None,
         }
+    }
+
+    /// The alert as it is sent at this time. One that a receiver did not accept at first must not pass for news.
+    pub(super) fn sent_at(&self, now: i64) -> Alert {
+        let mut alert = self.clone();
+        if now - self.timestamp >= LATE_SECONDS {
+            let (raised, minutes) = (clock::stamp_of(self.timestamp), (now - self.timestamp) / 60);
+            alert.title += &format!(" (delayed by {minutes} min)");
+            let text = format!("This alert was raised at {raised}, and could not be delivered earlier. It may be outdated.");
+            alert.details.insert(0, text);
+        }
+        alert
     }
 
     /// The title, after the name of the cluster.

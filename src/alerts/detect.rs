@@ -11,6 +11,7 @@ use crate::health::problems::{Problem, ProblemKind};
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
 use crate::health::summary::{Row, Summary};
+use crate::sys::clock;
 
 /// Standby and maintenance mode are intended, until they are forgotten.
 const MAINTENANCE_DELAY: Duration = Duration::from_secs(3600);
@@ -85,6 +86,9 @@ impl Detector {
                 _ => {}
             }
         }
+        if alerts.iter().any(|alert| alert.event == Event::Failover) {
+            expect_all_clear(ledger, snapshot.unix_seconds);
+        }
         for (alert, number) in alerts
             .iter_mut()
             .zip(1..)
@@ -93,6 +97,21 @@ impl Detector {
             alert.id += &format!("-{number}");
         }
         alerts
+    }
+}
+
+/// A failover has used up the redundancy. The end of this problem announces that it is back.
+fn expect_all_clear(ledger: &mut Ledger, now: i64) {
+    let topic = Topic {
+        kind: ProblemKind::FailoverUnsafe,
+        node: None,
+    };
+    if !ledger.open.iter().any(|open| open.topic == topic) {
+        ledger.open.push(OpenProblem {
+            topic,
+            since: now,
+            codes: vec![Code::FailoverUnsafe],
+        });
     }
 }
 
@@ -147,7 +166,8 @@ fn alert(snapshot: &Snapshot, event: Event, title: String) -> Alert {
 }
 
 fn verdict(snapshot: &Snapshot) -> String {
-    shortened(&format!("Now: {}", snapshot.status.summary.join(" ")))
+    let (time, summary) = (clock::stamp_of(snapshot.unix_seconds), snapshot.status.summary.join(" "));
+    shortened(&format!("At {time}: {summary}"))
 }
 
 fn shortened(text: &str) -> String {
@@ -235,11 +255,15 @@ fn end(snapshot: &Snapshot, open: &OpenProblem, last_seen: i64) -> Alert {
         seconds @ ..7200 => format!("{} minutes", seconds / 60),
         seconds => format!("{} hours", seconds / 3600),
     };
+    let title = match open.topic.kind {
+        ProblemKind::FailoverUnsafe => "All clear: the cluster is ready for another failover".to_owned(),
+        _ => format!("Resolved: {}", open.title()),
+    };
     Alert {
         kind: Some(open.topic.kind),
         node: open.topic.node.clone(),
         codes: open.codes.clone(),
         details: vec![format!("The problem lasted about {lasted}."), verdict(snapshot)],
-        ..alert(snapshot, Event::Resolved, format!("Resolved: {}", open.title()))
+        ..alert(snapshot, Event::Resolved, title)
     }
 }

@@ -64,7 +64,7 @@ impl Sender {
         // The other nodes know of an alert before its delivery begins, in case this one is lost meanwhile.
         let is_published = published.is_some_and(|all| all.get(&snapshot.node) == Some(&ledger));
         self.keep(&store, snapshot, &ledger, is_published);
-        if is_sender && self.deliver(&config.receivers, &mut ledger) {
+        if is_sender && self.deliver(&config.receivers, &mut ledger, snapshot.unix_seconds) {
             ledger.count_change(snapshot.is_complete);
             self.keep(&store, snapshot, &ledger, false);
         }
@@ -108,14 +108,14 @@ impl Sender {
     }
 
     /// Each receiver gets its alerts in order, up to the first failure. Returns whether any was delivered.
-    fn deliver(&mut self, receivers: &[Receiver], ledger: &mut Ledger) -> bool {
+    fn deliver(&mut self, receivers: &[Receiver], ledger: &mut Ledger, now: i64) -> bool {
         let is_due = |receiver: &&Receiver| self.retries.get(&receiver.id()).is_none_or(|(_, end)| end.expired());
         let has_mail = |receiver: &&Receiver| !ledger.pending_for(&receiver.id()).is_empty();
         let due = Vec::from_iter(receivers.iter().filter(is_due).filter(has_mail));
         let results = at_once(&due, |receiver| {
             let mut delivered = Vec::new();
             for alert in ledger.pending_for(&receiver.id()) {
-                if let Err(error) = receiver.deliver(alert) {
+                if let Err(error) = receiver.deliver(&alert.sent_at(now)) {
                     return (delivered, Some(error));
                 }
                 delivered.push(alert.id.clone());
