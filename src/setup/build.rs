@@ -32,7 +32,7 @@ use crate::error::{During, Error, Result};
 use crate::health::problems::Problem;
 use crate::health::{self, Health, summary};
 use crate::mysql::admin::provision::AdminLogin;
-use crate::output::{self, Colour};
+use crate::output::{self, Colour, Ticker};
 use crate::platform::deb::Package;
 use crate::sys::deadline::Deadline;
 use crate::sys::parallel::at_once;
@@ -129,7 +129,7 @@ fn build(
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();
     let in_use = addresses_in_use(&spec);
     loop {
-        let facts = gather_facts(&session, &spec, login.as_ref())?;
+        let facts = Ticker::during(|| gather_facts(&session, &spec, login.as_ref()))?;
         if is_interactive && ask_for_source(&mut spec, &facts, &mut login)? {
             continue;
         }
@@ -137,14 +137,18 @@ fn build(
             Ok(layout) => layout,
             Err(problems) => return Ok(refuse(&problems)),
         };
-        let problems = probe(&session, &mut layout)?;
+        let problems = Ticker::during(|| probe(&session, &mut layout))?;
         if !problems.is_empty() {
             return Ok(refuse(&problems));
         }
         if !lacks_fencing(&spec) {
-            let files = shared_files(&session, &layout, login)?;
+            let files = shared_files(&session, &layout, login.clone())?;
             let plan = plan(&layout, &local, &files, options, drill);
-            return confirm_and_apply(&session, &layout, &plan, options);
+            let is_current = || {
+                let now = gather_facts(&session, &spec, login.as_ref())?;
+                Ok(is_unchanged(&facts, &now) && specify(&session.names)?.mode.primary() == spec.mode.primary())
+            };
+            return confirm_and_apply(&session, &layout, &plan, options, is_current);
         }
         prompts::explain_fencing(&spec);
         if !is_interactive {
@@ -287,7 +291,18 @@ fn plan(layout: &Layout<'_>, local: &str, files: &SharedFiles, options: &CommonO
     plan
 }
 
-fn confirm_and_apply(session: &Session, layout: &Layout<'_>, plan: &Plan, options: &CommonOptions) -> Result<Health> {
+/// Whether the choice of the primary, and of the data that is replaced, still holds.
+fn is_unchanged(before: &[NodeFacts], now: &[NodeFacts]) -> bool {
+    let essentials = |node: &NodeFacts| {
+        let server = node.server.as_ref();
+        let replication = server.map(|it| (it.product, it.running, it.source.clone(), it.is_replica));
+        (node.in_cluster, node.schemas().to_vec(), replication)
+    };
+    before.iter().map(essentials).eq(now.iter().map(essentials))
+}
+
+/// `is_current` checks the nodes again after the question.
+fn confirm_and_apply(session: &Session, layout: &Layout<'_>, plan: &Plan, options: &CommonOptions, is_current: impl FnOnce() -> Result<bool>) -> Result<Health> {
     let (spec, assume_yes) = (layout.spec, options.consent.yes);
     let executor = Executor {
         session,
@@ -301,6 +316,10 @@ fn confirm_and_apply(session: &Session, layout: &Layout<'_>, plan: &Plan, option
         return Ok(Health::Fine);
     }
     if !output::confirm("Continue?", assume_yes)? {
+        return Ok(Health::Degraded);
+    }
+    if !assume_yes && !Ticker::during(is_current)? {
+        output::say("The nodes have changed in the meantime: rerun the command. Nothing was changed.");
         return Ok(Health::Degraded);
     }
     // Only a new cluster can still be rolled back to the state before an interrupted run.

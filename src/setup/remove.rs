@@ -20,19 +20,22 @@ use crate::context::{ClusterContext, PATIENT, database_names};
 use crate::error::{Error, Result};
 use crate::health::{Health, readers};
 use crate::mysql::admin::overview::Member;
-use crate::output;
+use crate::output::{self, Ticker};
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::{sbd, systemd};
 
+const CHECKING: &str = "Checking all nodes. Nothing is changed yet.";
+
 pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
     let is_online = check_removable(context, node)?;
+    output::say(CHECKING);
     let remaining = Vec::from_iter(own_members()?.into_keys().filter(|name| name != node));
     let session = Session::of_cluster(
         context,
         &[&remaining[..], is_online.then(|| node.to_owned()).as_slice()].concat(),
     )?;
     let vips = Vips::of(context).ips();
-    let facts = session.facts(&Query::new(&remaining, vips.clone()))?;
+    let facts = Ticker::during(|| session.facts(&Query::new(&remaining, vips.clone())))?;
     let removal = removal(context, &facts)?;
     let mut firewalls = Vec::new();
     for other in &facts {
@@ -108,6 +111,7 @@ fn check_removable(context: &ClusterContext, node: &str) -> Result<bool> {
 
 pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Health> {
     let members = Vec::from_iter(own_members()?.into_keys());
+    output::say(CHECKING);
     let session = Session::of_cluster(context, &members)?;
     let local = &session.local;
     if database_names(PATIENT).len() > 1 {
@@ -155,7 +159,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, yes: bool) -> Result<Heal
             firewall::RULES
         ));
     }
-    let facts = session.facts(&Query::new(&members, Vec::new()))?;
+    let facts = Ticker::during(|| session.facts(&Query::new(&members, Vec::new())))?;
     let steps = removal(context, &facts)?.whole_cluster(&vips, context.has_watchdogs());
     confirm_and_run(
         context,

@@ -59,6 +59,7 @@ pub(super) enum Task {
     Apply(Vec<Change>, Phase),
     Commit,
     RollBack,
+    NotRestored,
     /// What a failed rollback has left to do.
     Journal,
 }
@@ -101,6 +102,7 @@ fn run(task: Task) -> Result<String> {
         Task::Apply(changes, phase) => answer(exclusively(|| journal::apply(&changes, phase))),
         Task::Commit => answer(exclusively(journal::commit)),
         Task::RollBack => answer(exclusively(journal::roll_back)),
+        Task::NotRestored => answer(journal::take_not_restored()),
         Task::Journal => answer(journal::read()),
     }
 }

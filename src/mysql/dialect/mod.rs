@@ -11,6 +11,7 @@ pub(crate) mod mariadb;
 pub(crate) mod mysql;
 pub(crate) mod probe;
 pub(crate) mod rescue;
+pub(crate) mod saved_source;
 pub(crate) mod sessions;
 mod settings;
 mod source;

@@ -7,7 +7,7 @@ use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
 use crate::operations::standby;
-use crate::output::{self, Colour};
+use crate::output::{self, Colour, Ticker};
 use crate::remote::Node;
 use crate::setup::fence::{self, FenceDevice};
 use crate::setup::plan::change::Change;
@@ -92,6 +92,8 @@ impl Executor<'_> {
     }
 
     fn run_step(&self, step: &Step) -> std::result::Result<Health, Failure> {
+        // The drill asks questions.
+        let _ticker = (!matches!(step.action, Action::Drill(_))).then(Ticker::start);
         let result = match &step.action {
             Action::Changes(nodes) => return self.apply(nodes, step.phase).map(|()| Health::Fine),
             Action::Evacuate { node, resource } => {
@@ -144,7 +146,11 @@ impl Executor<'_> {
             let mut text =
                 "All nodes were rolled back, and the database runs as it did before. Any installed packages were kept."
                     .to_owned();
-            if self.plan.steps.iter().any(|step| step.phase == Phase::Permanent) {
+            if self.report_not_restored() {
+                "All nodes were rolled back, except for the replication that is named above. Send writes to one node only until \
+                 that is repaired."
+                    .clone_into(&mut text);
+            } else if self.plan.steps.iter().any(|step| step.phase == Phase::Permanent) {
                 text = format!(
                     "The database was rolled back, but the nodes remain members of the cluster, and with SBD a node that loses \
                      quorum is reset. To take a node out, run there: systemctl disable sbd; {LEAVE_BY_HAND}."
@@ -155,9 +161,23 @@ impl Executor<'_> {
         Health::Critical
     }
 
+    /// Returns whether there is anything.
+    fn report_not_restored(&self) -> bool {
+        let mut has_any = false;
+        for node in &self.session.nodes {
+            let answer: Result<Option<String>> = session::query(node, &Task::NotRestored);
+            if let Some(text) = answer.unwrap_or_else(|error| Some(format!("cannot check its replication: {error}"))) {
+                output::say_painted(Colour::Yellow, &format!("{}: {text}", node.name));
+                has_any = true;
+            }
+        }
+        has_any
+    }
+
     /// Whether it succeeded. If the first nodes fail, the others keep running the cluster that those still depend on.
     fn roll_back(&self) -> bool {
         output::say("Rolling back.");
+        let _ticker = Ticker::start();
         let is_first = |node: &&Node| self.plan.roll_back_first.contains(&node.name);
         let (first, rest): (Vec<&Node>, Vec<&Node>) = self.session.nodes.iter().partition(is_first);
         for nodes in [&first, &rest] {

@@ -51,6 +51,8 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Tune => Tuning::look(resource, node)?.write(),
         Change::DeclareComplete(parameters) => record::declare_complete(&resource.id, parameters),
         Change::CreateAdmin(parameters, login) => provision::create_admin(parameters, login.as_ref()),
+        Change::SaveReplication(_) => Ok(()),
+        Change::RestoreReplication(saved) => saved.restore(),
         Change::DropAdmin(parameters) => provision::drop_admin(parameters),
         Change::CreateAccounts => provision::create_replication_accounts(&pacemaker::context()?.resource.parameters),
         Change::WriteAccountScript(host) => {

@@ -13,7 +13,8 @@ use super::{host, pacemaker};
 use crate::cluster::corosync;
 use crate::error::{Error, Result};
 use crate::format::{self, Defect};
-use crate::mysql::admin::{provision, tuning};
+use crate::mysql::admin::provision::{self, SavedReplication};
+use crate::mysql::admin::tuning;
 use crate::output;
 use crate::setup::facts::node::corosync_conf;
 use crate::setup::facts::server_files::{File, Owner};
@@ -23,6 +24,8 @@ use crate::sys::files;
 
 /// Readable only by root, since it holds the previous content of secret files.
 const JOURNAL: &str = "/var/lib/baton/setup/rollback.json";
+/// A node may roll back by itself, before the command asks it to.
+const NOT_RESTORED: &str = "/var/lib/baton/setup/not-restored.txt";
 
 pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
     match phase {
@@ -61,10 +64,22 @@ pub(crate) fn commit() -> Result<()> {
 pub(crate) fn roll_back() -> Result<()> {
     let journal = read()?;
     for (done, change) in journal.iter().enumerate() {
-        host::apply(change)?;
+        match (host::apply(change), change) {
+            (Err(error), Change::RestoreReplication(_)) => {
+                files::replace(Path::new(NOT_RESTORED), error.to_string().as_bytes())?;
+            }
+            (result, _) => result?,
+        }
         write(&journal[done + 1..])?;
     }
     commit()
+}
+
+/// What the last rollback could not restore. It is reported once.
+pub(crate) fn take_not_restored() -> Result<Option<String>> {
+    let text = files::read(Path::new(NOT_RESTORED))?;
+    files::remove(Path::new(NOT_RESTORED))?;
+    Ok(text.map(|text| String::from_utf8_lossy(&text).into_owned()))
 }
 
 /// The changes that restore the present state after `change`, in order.
@@ -77,6 +92,9 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
         Change::CopyFile(file) => vec![restore(&file.path)?],
         Change::CreateAdmin(parameters, _) if !provision::has_admin(parameters) => {
             vec![Change::DropAdmin(parameters.clone())]
+        }
+        Change::SaveReplication(parameters) => {
+            Vec::from_iter(SavedReplication::read(parameters)?.map(Change::RestoreReplication))
         }
         Change::StageCorosyncConf(_) => vec![restore(Path::new(corosync::FILE))?],
         Change::Tune => vec![restore(Path::new(tuning::FILE))?],

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::resources;
 use crate::cluster::corosync;
 use crate::cluster::crm::{self, Object};
-use crate::mysql::admin::provision::{AdminLogin, CERTIFICATE, Parameters};
+use crate::mysql::admin::provision::{AdminLogin, CERTIFICATE, Parameters, SavedReplication};
 use crate::mysql::admin::tuning;
 use crate::platform::deb::Package;
 use crate::platform::systemd::{self, Verb};
@@ -60,6 +60,10 @@ pub(crate) enum Change {
     CreateAdmin(Parameters, Option<AdminLogin>),
     DropAdmin(Parameters),
     CreateAccounts,
+    /// Changes nothing. Its rollback is `RestoreReplication`.
+    SaveReplication(Parameters),
+    /// A failure does not end the rollback, and is reported after it.
+    RestoreReplication(SavedReplication),
     /// Writes the SQL that gives each local user an account for this host pattern.
     WriteAccountScript(String),
     /// Marks the data directory so that no server starts on it before the copy has arrived.
@@ -177,7 +181,7 @@ impl Change {
             Change::RemoveStaticVip(vip, path) => format!("comment out {vip} in {}", path.display()),
             Change::AddVip(vip) => format!("keep {vip} until the next reboot"),
             Change::DeclareComplete(_) => "let it become writable without its peer".to_owned(),
-            Change::CreateAccounts => format!("create the user {REPLICATION_USER}"),
+            Change::CreateAccounts => format!("create the user {REPLICATION_USER} if it is missing, and grant its privileges"),
             Change::MakeReadOnly(_) => "set read_only".to_owned(),
             Change::SetParameter { name, value, .. } => {
                 format!("set {name} to {}", value.as_deref().unwrap_or("its default"))
@@ -215,6 +219,8 @@ impl Change {
             Change::AddHost(ip, name) => format!("echo '{ip} {name}' >>/etc/hosts"),
             Change::ValidateOptions(_) => "# Let the server check its option files.".to_owned(),
             Change::ReloadCertificate(_) => "# Make the server reload its certificate.".to_owned(),
+            Change::SaveReplication(_) => "# Save the replication source and read_only, for a rollback.".to_owned(),
+            Change::RestoreReplication(_) => "# Restore the earlier replication source and read_only.".to_owned(),
             Change::DropAdmin(_) => format!("# DROP USER {ADMIN_USER}@localhost"),
             Change::Tune => format!("# {}: parallel replication, unless you have set it", tuning::FILE),
             Change::AwaitData(_) => "# Mark the data directory, so that no server starts before the copy.".to_owned(),

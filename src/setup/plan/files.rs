@@ -128,7 +128,8 @@ impl Layout<'_> {
         let mut lines = Vec::new();
         for recipient in &self.recipients {
             lines.push(format!(
-                "{}: copy {} from {}; keep each replaced file as NAME.before-baton; use server_id {}",
+                "{}: copy {} from {}; keep each replaced file as NAME.before-baton; use server_id {}, whatever \
+                 the copies say",
                 recipient.node,
                 places.join(", "),
                 self.primary.node,

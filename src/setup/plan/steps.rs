@@ -165,7 +165,12 @@ impl Layout<'_> {
     fn take_over(&self, local: &str, files: &SharedFiles) -> Vec<Step> {
         let (spec, mut steps) = (self.spec, Vec::new());
         let stop_servers = |phase: Phase, nodes: &[&NodeFacts]| {
-            let title = format!("Stop the standalone database service on {}", names(nodes).join(", "));
+            let mut standalone = names(nodes);
+            standalone.retain(|node| !self.is_in_service(node));
+            let title = match &standalone[..] {
+                [] => "Keep the standalone database service disabled. The cluster's servers keep running".to_owned(),
+                names => format!("Stop the standalone database service on {}", names.join(", ")),
+            };
             let step = each(&title, phase, nodes.iter().copied(), |node| {
                 self.stop_standalone(node, files)
             });
@@ -223,7 +228,11 @@ impl Layout<'_> {
     }
 
     fn stop_standalone(&self, node: &NodeFacts, files: &SharedFiles) -> Vec<Change> {
-        let mut changes = self.stop_units(node);
+        let mut changes = Vec::new();
+        if let Some(server) = node.server.as_ref().filter(|it| it.running && !node.in_cluster) {
+            changes.push(Change::SaveReplication(server.parameters.clone()));
+        }
+        changes.extend(self.stop_units(node));
         changes.extend(self.retire_units(node));
         if self.gets_copy(&node.node) {
             changes.extend(self.configure(&node.node, files));
@@ -246,7 +255,8 @@ impl Layout<'_> {
             (stop.concat(), Change::ReplaceClone(id.clone(), configuration))
         } else {
             // Pacemaker must not learn of the database earlier: it would find the running server and stop it.
-            let stop = [standby, self.stop_units(primary)];
+            let save = vec![Change::SaveReplication(self.parameters())];
+            let stop = [standby, save, self.stop_units(primary)];
             let (configuration, held_vips) = ([self.additions(), configuration].concat(), self.held_vips());
             (
                 stop.concat(),
@@ -265,7 +275,8 @@ impl Layout<'_> {
         ]
         .concat();
         let title = format!(
-            "Restart {} on {} ({} MB) as the cluster's primary. Writes are interrupted for the restart",
+            "Restart {} on {} ({} MB) as the cluster's primary. Writes are interrupted for the restart, \
+             usually for 10 to 60 s, and longer if the server is slow to stop",
             self.server.product,
             primary.node,
             self.server.bytes / MB
