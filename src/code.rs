@@ -101,6 +101,7 @@ pub(crate) enum Code {
     ResourceFailed,
     FenceDeviceFailed,
     LeftoverConstraint,
+    AlertsNotSent,
     // Readiness for a failover.
     QuorumSettings,
     FencingRace,

@@ -1,5 +1,9 @@
 //! `baton alerts`: shows, configures and tests the alerts.
 
+use serde::Serialize;
+
+use crate::alerts::ledger::OpenProblem;
+use crate::code::Code;
 use crate::alerts::alert::{Alert, Event};
 use crate::alerts::config::{AlertConfig, AlertOptions};
 use crate::alerts::store::Store;
@@ -33,8 +37,28 @@ pub(super) enum Command {
     },
 }
 
-pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, command: Option<&Command>) -> Result<Health> {
+/// What `--json` prints. Fields may be added, none is renamed or removed.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Report {
+    /// `fine` if alerts are configured and being delivered; matches the exit code.
+    state: Health,
+    /// The receivers, without secrets.
+    receivers: Vec<String>,
+    /// How long a problem must last to be reported; null if no alerts are configured.
+    delay_seconds: Option<u64>,
+    /// The node that sends alerts; null if none does.
+    sender: Option<String>,
+    /// The titles of the problems whose end has not been reported.
+    unresolved: Vec<String>,
+    /// What keeps alerts from being sent, as in `baton status`.
+    #[cfg_attr(test, schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>"))]
+    problems: Vec<Problem>,
+}
+
+pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, command: Option<&Command>, json: bool) -> Result<Health> {
     match command {
+        Some(_) if json => Err(Error::State("--json works only for `baton alerts` without a subcommand".to_owned())),
         Some(Command::Set { options, consent }) => {
             let missing = || {
                 Error::State(format!(
@@ -45,21 +69,28 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, command: Option<
             setup::set_alerts(&mut context()?, &config, consent.yes)
         }
         Some(Command::Off { consent }) => setup::remove_alerts(&mut context()?, consent.yes),
-        Some(Command::Test) | None => {
-            let (context, Some(config)) = (context()?, AlertConfig::load()?) else {
-                Problem::everywhere(
-                    "No alerts are configured on this node. For example:",
-                    Some(EXAMPLE.to_owned()),
-                )
-                .print();
-                return Ok(Health::Degraded);
-            };
-            match command {
-                Some(_) => Ok(test(&context, &config)),
-                None => show(&context, &config),
+        Some(Command::Test) => match (context()?, AlertConfig::load()?) {
+            (context, Some(config)) => Ok(test(&context, &config)),
+            (_, None) => {
+                unconfigured().print();
+                Ok(Health::Degraded)
             }
+        },
+        None => {
+            let report = report(&context()?)?;
+            if json {
+                output::say(&output::shown(&report)?);
+            } else {
+                print(&report);
+            }
+            Ok(report.state)
         }
     }
+}
+
+fn unconfigured() -> Problem {
+    let text = "No alerts are configured on this node. For example:";
+    Problem::everywhere(text, Some(EXAMPLE.to_owned())).coded(Code::AlertsNotSent)
 }
 
 fn test(context: &ClusterContext, config: &AlertConfig) -> Health {
@@ -86,51 +117,65 @@ fn test(context: &ClusterContext, config: &AlertConfig) -> Health {
     }
 }
 
-fn show(context: &ClusterContext, config: &AlertConfig) -> Result<Health> {
+fn report(context: &ClusterContext) -> Result<Report> {
+    let mut report = Report {
+        state: Health::Degraded,
+        receivers: Vec::new(),
+        delay_seconds: None,
+        sender: None,
+        unresolved: Vec::new(),
+        problems: Vec::new(),
+    };
+    let Some(config) = AlertConfig::load()? else {
+        report.problems.push(unconfigured());
+        return Ok(report);
+    };
     let store = Store::new(&context.resource.id, &context.own_name);
     let (ledger, published) = (store.load(), store.published()?);
-    let mut problems = Vec::new();
-    output::say(&format!(
-        "Failovers, and problems that last {} s, are reported to:",
-        config.delay().as_secs()
-    ));
     for receiver in &config.receivers {
-        output::say_wrapped("  ", &receiver.to_string());
+        report.receivers.push(receiver.to_string());
         if let Some(oldest) = ledger.pending_for(&receiver.id()).first() {
             let text = format!(
                 "{receiver} has not received \"{}\" yet. For the reason, run on {}:",
                 oldest.title, ledger.sender
             );
-            problems.push(Problem::everywhere(
-                text,
-                Some(format!("journalctl --unit {OBSERVER} --lines 20")),
-            ));
+            let next = format!("journalctl --unit {OBSERVER} --lines 20");
+            report.problems.push(Problem::everywhere(text, Some(next)).coded(Code::AlertsNotSent));
         }
     }
-    if published.contains_key(&ledger.sender) {
-        output::say(&format!(
-            "They are sent by {}; another node takes over if it fails.",
-            ledger.sender
-        ));
+    for node in context.nodes() {
+        if context.is_ready(&node) && !published.contains_key(&node) {
+            let text = "cannot send alerts: its observer is not running, or it lacks this configuration. Run there:";
+            let next = format!("systemctl status {OBSERVER}");
+            report.problems.push(Problem::on(&node, text, Some(next)).coded(Code::AlertsNotSent));
+        }
     }
-    for problem in &ledger.open {
-        output::say_wrapped("Unresolved: ", &problem.title());
+    report.delay_seconds = Some(config.delay().as_secs());
+    report.unresolved = ledger.open.iter().map(OpenProblem::title).collect();
+    report.sender = Some(ledger.sender).filter(|sender| published.contains_key(sender));
+    if report.problems.is_empty() {
+        report.state = Health::Fine;
     }
-    for node in context
-        .nodes()
-        .iter()
-        .filter(|node| context.is_ready(node) && !published.contains_key(*node))
-    {
-        let text = "cannot send alerts: its observer is not running, or it lacks this configuration. Run there:";
-        problems.push(Problem::on(node, text, Some(format!("systemctl status {OBSERVER}"))));
+    Ok(report)
+}
+
+fn print(report: &Report) {
+    if let Some(delay) = report.delay_seconds {
+        output::say(&format!("Failovers, and problems that last {delay} s, are reported to:"));
     }
-    for problem in &problems {
-        output::say("");
+    for receiver in &report.receivers {
+        output::say_wrapped("  ", receiver);
+    }
+    if let Some(sender) = &report.sender {
+        output::say(&format!("They are sent by {sender}; another node takes over if it fails."));
+    }
+    for title in &report.unresolved {
+        output::say_wrapped("Unresolved: ", title);
+    }
+    for problem in &report.problems {
+        if !report.receivers.is_empty() {
+            output::say("");
+        }
         problem.print();
     }
-    Ok(if problems.is_empty() {
-        Health::Fine
-    } else {
-        Health::Degraded
-    })
 }

@@ -14,7 +14,8 @@ mod status;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::error::{ContextKind, ContextValue};
+use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::cluster::topology::Topology;
 use crate::context::{self, ClusterContext, LOOK, PATIENT};
@@ -105,6 +106,9 @@ enum Command {
     Report(report::Options),
     /// Show, configure or test alerts by mail, webhook or program
     Alerts {
+        /// Print the receivers and the unresolved problems as JSON
+        #[arg(long)]
+        json: bool,
         #[command(subcommand)]
         command: Option<alerts::Command>,
     },
@@ -217,18 +221,23 @@ enum Command {
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     let words = std::iter::once("baton").chain(arguments.iter().map(String::as_str));
     let redact = |message: String| redact::redact_arguments(&message, arguments);
+    // A script that asked for JSON gets it for an error too.
+    let fail = |state: Health, error: &str| {
+        if arguments.iter().any(|argument| argument == "--json") {
+            output::say(&serde_json::json!({"state": state, "error": error.trim_end()}).to_string());
+        }
+        state
+    };
     let health = match Arguments::try_parse_from(words) {
         Ok(arguments) => run(&arguments).unwrap_or_else(|error| {
-            eprintln!("baton: {}", output::printable(&redact(error.to_string())));
-            if context::has_changed() {
-                Health::Critical
-            } else {
-                Health::Unknown
-            }
+            let text = output::printable(&redact(error.to_string()));
+            eprintln!("baton: {text}");
+            fail(if context::has_changed() { Health::Critical } else { Health::Unknown }, &text)
         }),
         Err(error) if error.use_stderr() => {
-            eprint!("{}", redact(error.to_string()));
-            Health::Unknown
+            let text = redact(with_public_suggestions(error).to_string());
+            eprint!("{text}");
+            fail(Health::Unknown, &text)
         }
         // Help and version are an answer, and go to stdout.
         Err(answer) => {
@@ -238,6 +247,22 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
     };
     join::dismiss_all();
     ExitCode::from(health as u8)
+}
+
+/// clap also suggests hidden commands.
+fn with_public_suggestions(mut error: clap::Error) -> clap::Error {
+    let Some(ContextValue::Strings(mut names)) = error.remove(ContextKind::SuggestedSubcommand) else {
+        return error;
+    };
+    let command = Arguments::command();
+    names.retain(|name| !command.find_subcommand(name).is_some_and(clap::Command::is_hide_set));
+    if error.get(ContextKind::InvalidSubcommand) == Some(&ContextValue::String("failover".to_owned())) {
+        names = vec!["switchover".to_owned()];
+    }
+    if !names.is_empty() {
+        error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(names));
+    }
+    error
 }
 
 fn run(arguments: &Arguments) -> Result<Health> {
@@ -273,7 +298,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Doctor(options) => doctor::run(context, *options),
         Command::Verify(options) => verify::run(&mut context()?, options),
         Command::Report(options) => report::run(&context()?, options),
-        Command::Alerts { command } => alerts::run(context, command.as_ref()),
+        Command::Alerts { command, json } => alerts::run(context, command.as_ref(), *json),
         Command::Serve(options) => serve::run(options, arguments.resource.as_deref()),
         Command::Observe { resign: false } => observer::run(),
         Command::Observe { resign: true } => Ok(observer::resign()),

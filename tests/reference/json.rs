@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{code_list, table};
 use crate::alerts::alert::Alert;
+use crate::cli::alerts;
 use crate::cli::doctor::Diagnosis;
 use crate::cli::explain::Explanation;
 use crate::health::Health;
@@ -18,6 +19,8 @@ const INTRODUCTION: &str = "# JSON output and exit codes
 
 With `--json`, a command prints one JSON document. Later versions may add fields, but do not rename or remove any.
 In field paths, `[]` stands for each element of an array. [Monitoring](monitoring.md) has examples.
+
+A command that fails prints an object with the fields `state` and `error`, and repeats the error on stderr.
 
 ## Exit codes
 
@@ -34,8 +37,9 @@ pub(super) fn page() -> String {
         section::<Incident>("history with two primaries", "An array with one object for each incident, newest first."),
         section::<Diagnosis>("doctor", "One object."),
         section::<Report>("verify", "One object."),
+        section::<alerts::Report>("alerts", "One object."),
         section::<Alert>(
-            "alerts",
+            "alerts, as delivered",
             "What a [webhook or program](alerts.md) receives. The field `text` has the whole message for a chat.",
         ),
     ]
