@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::str::SplitWhitespace;
+use std::time::Duration;
 
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::signal::{Signal, kill};
@@ -14,6 +15,7 @@ use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Result};
+use crate::sys::clock;
 use crate::sys::files;
 
 /// One process. The start time tells it from a later one with the same pid.
@@ -94,6 +96,11 @@ impl Process {
     /// Whether the program file has one of these base names.
     pub(crate) fn runs(&self, executables: &[&str]) -> bool {
         self.program().is_some_and(|exe| has_base_name(&exe, executables))
+    }
+
+    pub(crate) fn age(&self) -> Duration {
+        // The kernel reports the start in hundredths of a second on all supported architectures.
+        clock::uptime().saturating_sub(Duration::from_millis(10 * self.started))
     }
 
     /// Whether the process was started with this argument.

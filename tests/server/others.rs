@@ -105,8 +105,7 @@ fn demote_lets_a_server_recover_that_somebody_started() {
     server.crash();
     let mut recovering = recovering(&server);
     await_lock_request(&recovering);
-    // A busy machine takes its time for the start.
-    let demoted = server.promotable().param("hang_timeout", "60s").run("demote").expect(0);
+    let demoted = server.promotable().param("hang_timeout", "1s").run("demote").expect(0);
     assert_eq!(
         server.pid(),
         Some(recovering.id().cast_signed()),

@@ -14,6 +14,7 @@ use crate::mysql::agent::resource::Resource;
 use crate::mysql::node::Database;
 use crate::mysql::state::{Answer, Disk, Liveness, Role, Seen, Server};
 use crate::ocf::{Outcome, log};
+use crate::sys::clock;
 use crate::sys::process::Process;
 
 /// A primary that does not answer for so long is killed. Its monitor has failed or will fail, and waiting delays its successor.
@@ -83,13 +84,24 @@ fn look(resource: &Resource<'_>) -> Result<Seen> {
 /// A server that does not listen on its socket yet is in crash recovery. It must not be killed: a MariaDB server that is killed
 /// while it truncates its binary log never starts again ("Found N prepared transactions!"). Returns whether it was recovering.
 fn await_recovery(resource: &Resource<'_>, process: &Process) -> bool {
-    let patience = resource.context.deadline.within(resource.config.hang_timeout);
     let recovers = || process.is_alive() && !process.listens_on(&resource.config.socket);
-    let was_recovering = recovers();
+    let (was_recovering, deadline) = (recovers(), resource.context.deadline);
+    // The promoted process has listened before, so it is shutting down or hangs.
+    let patience = if was_recovering && began_after_promotion(resource, process) {
+        deadline.within(deadline.remaining() / 2)
+    } else {
+        deadline.within(resource.config.hang_timeout)
+    };
     while recovers() && !patience.expired() {
         patience.pause(STEP);
     }
     was_recovering
+}
+
+fn began_after_promotion(resource: &Resource<'_>, process: &Process) -> bool {
+    let epoch = resource.store.record().ok().and_then(|record| record.epoch);
+    let promoted = epoch.and_then(|epoch| clock::unix_seconds_of(&epoch.opened_at));
+    promoted.is_some_and(|promoted| clock::unix_seconds() - process.age().as_secs().cast_signed() >= promoted)
 }
 
 /// Makes the server read-only for every client; verifies and records that.
