@@ -137,6 +137,8 @@ pub(crate) trait Pair {
     fn publish_holder(&self, address: &str) -> Result<()>;
     /// Publishes the rows at which the applier has stopped, if it has.
     fn publish_conflict(&self, server: &Server) -> Result<()>;
+    /// Lets commits finish that the peer has received, if they wait for a lost acknowledgement.
+    fn release_lost_acknowledgement(&self, server: &Server) -> Result<()>;
     /// The winner of a `baton repair --keep` that has not finished on this node.
     fn unfinished_repair(&self) -> Option<String>;
 

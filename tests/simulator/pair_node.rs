@@ -124,6 +124,11 @@ impl Pair for FakeNode {
         self.effect("publish holder", |_, _| false, publish)
     }
 
+    /// No simulated acknowledgement is lost.
+    fn release_lost_acknowledgement(&self, _server: &Server) -> Result<()> {
+        Ok(())
+    }
+
     /// Fake transactions have no rows.
     fn publish_conflict(&self, _server: &Server) -> Result<()> {
         Ok(())

@@ -11,6 +11,9 @@ const SETTINGS: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('auto_incr
     'gtid_domain_id', 'server_id', 'binlog_format', 'binlog_row_image', 'slave_exec_mode', 'replica_exec_mode', \
     'slave_skip_errors', 'replica_skip_errors')";
 
+/// Both servers write it to the binary log although there is no such table.
+pub(crate) const NO_CHANGE: &str = "DROP TABLE IF EXISTS baton.acknowledgement_request";
+
 pub(crate) trait TwoWay: Database {
     /// Like [`Database::enable_semi_sync`], but this server keeps acknowledging what it receives.
     fn require_acknowledgement(&mut self) -> Result<()>;

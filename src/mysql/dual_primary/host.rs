@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::node::Node;
-use super::{conflict, record, resolve};
+use super::{conflict, lost_ack, record, resolve};
 use crate::cluster::Cluster;
 use crate::cluster::configuration::{discarded_attribute, writable_attribute};
 use crate::error::{Error, Result};
@@ -124,6 +124,10 @@ impl Pair for PairHost<'_> {
 
     fn publish_conflict(&self, server: &Server) -> Result<()> {
         conflict::publish(self, server)
+    }
+
+    fn release_lost_acknowledgement(&self, server: &Server) -> Result<()> {
+        lost_ack::release(self, server)
     }
 
     fn unfinished_repair(&self) -> Option<String> {

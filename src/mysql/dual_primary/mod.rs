@@ -18,6 +18,7 @@ mod diagnose;
 mod host;
 pub(crate) mod incidents;
 mod lifecycle;
+mod lost_ack;
 pub(super) mod membership;
 pub(super) mod monitor;
 pub(super) mod node;

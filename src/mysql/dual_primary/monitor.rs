@@ -109,6 +109,7 @@ fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
             "cannot receive from {name}: stopping, so that {name} can continue alone"
         )));
     }
+    node.pair.release_lost_acknowledgement(&server)?;
     node.pair.publish_conflict(&server)?;
     node.resource.server.report_backlog(&server);
     Ok(Finding::Works(condition.or_else(|| weakness(node, &server))))

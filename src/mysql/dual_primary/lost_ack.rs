@@ -1,0 +1,38 @@
+//! Ends the wait of a commit whose acknowledgement was lost with a connection.
+//!
+//! The peer has that transaction, and never acknowledges it again. The acknowledgement of any later one covers it, but an idle pair
+//! has none. So the agent logs a statement that changes nothing: the guarantee holds throughout, unlike with semi-sync switched off.
+
+use std::time::Duration;
+
+use super::host::PairHost;
+use crate::error::{Error, Result};
+use crate::mysql::dialect::two_way;
+use crate::mysql::node::Store;
+use crate::mysql::server::connect;
+use crate::mysql::state::Server;
+use crate::ocf::log;
+
+const STALL: Duration = Duration::from_secs(2);
+/// Each attempt may leave a waiting session behind.
+const RETRY: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_secs(1);
+
+pub(super) fn release(pair: &PairHost<'_>, server: &Server) -> Result<()> {
+    let is_waiting = server.is_paired() && server.semi_sync.waiting > 0;
+    let progress = if is_waiting {
+        server.semi_sync.acknowledged.to_string()
+    } else {
+        String::new()
+    };
+    let lasts = pair.host.unchanged_for("waiting", &progress)?;
+    if !is_waiting || lasts < STALL || !pair.host.is_due("released", RETRY)? {
+        return Ok(());
+    }
+    log::warning("commits are waiting although the peer is connected: requesting a new acknowledgement");
+    match connect::local_connection(pair.config, LIMIT)?.run(two_way::NO_CHANGE) {
+        // It waits like any commit.
+        Err(Error::Silent { .. }) => Ok(()),
+        other => other,
+    }
+}
