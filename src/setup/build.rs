@@ -16,7 +16,7 @@ use super::plan::files::SharedFiles;
 use super::plan::layout::Layout;
 use super::plan::settings::Tls;
 use super::plan::step::Plan;
-use super::plan::steps::names;
+use super::plan::step::names;
 use super::plan::warnings::{repointing, warnings};
 use super::plan::{access, source};
 use super::prompts;
@@ -120,12 +120,7 @@ fn build(
     if !problems.is_empty() {
         return Ok(refuse(&problems));
     }
-    let servers = spec.database_nodes().to_vec();
-    let reachable = |ip| {
-        let mut nodes = servers.iter();
-        nodes.try_for_each(|node| session::query(session.node(node)?, &Task::CheckConnectivity(ip)))
-    };
-    spec.connectivity = spec.connectivity.resolve(reachable).during("--connectivity-check")?;
+    resolve_connectivity(&session, &mut spec).during("--connectivity-check")?;
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();
     let in_use = addresses_in_use(&spec);
     loop {
@@ -162,6 +157,16 @@ fn build(
             return Ok(Health::Degraded);
         }
     }
+}
+
+fn resolve_connectivity(session: &Session, spec: &mut ClusterSpec) -> Result<()> {
+    let servers = spec.database_nodes().to_vec();
+    let reachable = |ip| {
+        let mut nodes = servers.iter();
+        nodes.try_for_each(|node| session::query(session.node(node)?, &Task::CheckConnectivity(ip)))
+    };
+    spec.connectivity = spec.connectivity.clone().resolve(reachable)?;
+    Ok(())
 }
 
 /// Asks which node is the primary, or how to log in there. Returns whether there is a new answer.
@@ -302,7 +307,13 @@ fn is_unchanged(before: &[NodeFacts], now: &[NodeFacts]) -> bool {
 }
 
 /// `is_current` checks the nodes again after the question.
-fn confirm_and_apply(session: &Session, layout: &Layout<'_>, plan: &Plan, options: &CommonOptions, is_current: impl FnOnce() -> Result<bool>) -> Result<Health> {
+fn confirm_and_apply(
+    session: &Session,
+    layout: &Layout<'_>,
+    plan: &Plan,
+    options: &CommonOptions,
+    is_current: impl FnOnce() -> Result<bool>,
+) -> Result<Health> {
     let (spec, assume_yes) = (layout.spec, options.consent.yes);
     let executor = Executor {
         session,

@@ -16,9 +16,9 @@ use super::names::Names;
 use super::spec::{ClusterSpec, Mode, Monitoring, Sbd};
 use super::timing::Timing;
 use super::vips::Vips;
-use crate::cluster::topology::Topology;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::Pairs;
+use crate::cluster::topology::Topology;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result};
 use crate::ocf::env::is_true;
@@ -115,7 +115,7 @@ impl SetupOptions {
     /// `cluster`: the cluster that runs baton's agent on this node, if any.
     pub(super) fn spec(&self, cluster: Option<&ClusterContext>, names: &Names) -> Result<ClusterSpec> {
         let mut spec = match (self.adopt, cluster) {
-            (Topology::DualPrimary, None) => {
+            (true, None) => {
                 let context = ClusterContext::around(PATIENT, adoptable_resource)?;
                 let (resource, kept) = (Box::new(context.resource.clone()), kept_parameters(&context));
                 self.adoption(&context, names, |_| Mode::Adopt { resource, kept })?
@@ -314,8 +314,12 @@ impl CommonOptions {
 
 fn check_topology(spec: &ClusterSpec, cluster: Option<&ClusterContext>) -> Result<()> {
     let problem = match (spec.topology, cluster.map(ClusterContext::topology)) {
-        (Topology::DualPrimary, Some(Topology::Standalone | Topology::SinglePrimary)) => "this cluster has a single primary: to change that, run `baton remove --all` first",
-        (Topology::SinglePrimary, Some(Topology::DualPrimary)) => "this cluster has two primaries: add --dual-primary, or run `baton remove --all` first",
+        (Topology::DualPrimary, Some(Topology::Standalone | Topology::SinglePrimary)) => {
+            "this cluster has a single primary: to change that, run `baton remove --all` first"
+        }
+        (Topology::SinglePrimary, Some(Topology::DualPrimary)) => {
+            "this cluster has two primaries: add --dual-primary, or run `baton remove --all` first"
+        }
         (Topology::DualPrimary, _) if spec.database_nodes().len() != 2 => {
             "--dual-primary needs exactly two servers; a third node can be a --witness"
         }
@@ -353,7 +357,9 @@ pub(super) fn own_members() -> Result<BTreeMap<String, usize>> {
 
 fn adoptable_resource(configuration: &Configuration) -> Result<Resource> {
     let mut found = configuration.resources();
-    found.retain(|resource| ADOPTABLE_AGENTS.contains(&resource.agent.as_str()) && resource.is_promotable());
+    found.retain(|resource| {
+        ADOPTABLE_AGENTS.contains(&resource.agent.as_str()) && resource.topology() == Topology::SinglePrimary
+    });
     if let [only] = &found[..] {
         return Ok(only.clone());
     }

@@ -10,10 +10,10 @@ use super::connectivity::Connectivity;
 use super::fence::FenceDevice;
 use super::timing::Timing;
 use super::vips::Vips;
-use crate::cluster::topology::Topology;
 use crate::alerts::config::AlertConfig;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
+use crate::cluster::topology::Topology;
 pub(crate) use crate::mysql::admin::provision::{ADMIN_PASSWORD_FILE, CA_FILE};
 
 pub(crate) const PASSWORD_FILE: &str = "/etc/baton/replication.password";

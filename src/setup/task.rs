@@ -9,7 +9,7 @@ use std::time::Duration;
 use nix::sys::signal::SigSet;
 use serde::{Deserialize, Serialize};
 
-use super::apply::journal;
+use super::apply::{journal, restored};
 use super::connectivity;
 use super::facts::node::{self, Query};
 use super::facts::ports::PortProbe;
@@ -59,7 +59,8 @@ pub(super) enum Task {
     Apply(Vec<Change>, Phase),
     Commit,
     RollBack,
-    NotRestored,
+    /// Resumes the earlier replication, and returns what could not be restored.
+    FinishRollBack,
     /// What a failed rollback has left to do.
     Journal,
 }
@@ -102,7 +103,7 @@ fn run(task: Task) -> Result<String> {
         Task::Apply(changes, phase) => answer(exclusively(|| journal::apply(&changes, phase))),
         Task::Commit => answer(exclusively(journal::commit)),
         Task::RollBack => answer(exclusively(journal::roll_back)),
-        Task::NotRestored => answer(journal::take_not_restored()),
+        Task::FinishRollBack => answer(restored::finish()),
         Task::Journal => answer(journal::read()),
     }
 }

@@ -31,7 +31,7 @@ pub(crate) use accounts::{
 };
 pub(crate) use certificate::OwnCertificate;
 pub(crate) use discovery::{discover, running_server};
-pub(crate) use replication::SavedReplication;
+pub(crate) use replication::{Restored, SavedReplication};
 pub(crate) use survey::ServerSettings;
 
 /// Under /etc/mysql, where AppArmor lets the server read.

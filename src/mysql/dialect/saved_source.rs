@@ -17,7 +17,10 @@ const TEXTS: [(&str, &str); 7] = [
     ("SSL_CIPHER", "SSL_Cipher"),
     ("SSL_KEY", "SSL_Key"),
 ];
-const SWITCHES: [(&str, &str); 2] = [("SSL", "SSL_Allowed"), ("SSL_VERIFY_SERVER_CERT", "SSL_Verify_Server_Cert")];
+const SWITCHES: [(&str, &str); 2] = [
+    ("SSL", "SSL_Allowed"),
+    ("SSL_VERIFY_SERVER_CERT", "SSL_Verify_Server_Cert"),
+];
 
 /// Not `Debug`: it has the password.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,19 +46,24 @@ fn prefix(family: Family) -> &'static str {
 }
 
 fn status(connection: &mut Connection) -> Result<Option<Row>> {
-    Ok(connection.rows("SHOW REPLICA STATUS")?.into_iter().next())
+    let mut channels = connection.rows("SHOW REPLICA STATUS")?.into_iter();
+    Ok(channels.find(|row| row.get(&["Channel_Name"]).is_none_or(str::is_empty)))
 }
 
 /// Whether the applier has executed all that was received.
 pub(crate) fn is_applied(connection: &mut Connection, family: Family) -> Result<bool> {
-    let Some(row) = status(connection)? else { return Ok(true) };
+    let Some(row) = status(connection)? else {
+        return Ok(true);
+    };
     let get = |form: &str| row.get(&[&form.replace('*', prefix(family))]);
     Ok(get("*_Log_File") == get("Relay_*_Log_File") && get("Read_*_Log_Pos") == get("Exec_*_Log_Pos"))
 }
 
 impl SavedSource {
     pub(crate) fn read(connection: &mut Connection, family: Family) -> Result<Option<SavedSource>> {
-        let Some(row) = status(connection)? else { return Ok(None) };
+        let Some(row) = status(connection)? else {
+            return Ok(None);
+        };
         let prefix = prefix(family);
         let text = |form: &str| row.text(&[&form.replace('*', prefix)]);
         let number = |form: &str| row.number(&[&form.replace('*', prefix)]);
@@ -67,9 +75,14 @@ impl SavedSource {
             let is_on = text(&format!("*_{column}"))? == "Yes";
             options.push(format!("{prefix}_{option}={}", u8::from(is_on)));
         }
-        for (option, column) in [("PORT", "*_Port"), ("CONNECT_RETRY", "Connect_Retry"), ("DELAY", "SQL_Delay")] {
+        for (option, column) in [
+            ("PORT", "*_Port"),
+            ("CONNECT_RETRY", "Connect_Retry"),
+            ("DELAY", "SQL_Delay"),
+        ] {
             options.push(format!("{prefix}_{option}={}", number(column)?));
         }
+        options.push(format!("IGNORE_SERVER_IDS=({})", text("Replicate_Ignore_Server_Ids")?));
         let (mut gtid_position, mut password) = (None, None);
         let uses_gtids = match family {
             Family::MariaDb => {
@@ -82,8 +95,12 @@ impl SavedSource {
                 mode != "No"
             }
             Family::MySql => {
-                let stored = connection.rows("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")?;
-                password = stored.first().and_then(|it| it.get(&["User_password"])).map(str::to_owned);
+                let stored =
+                    connection.rows("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")?;
+                password = stored
+                    .first()
+                    .and_then(|it| it.get(&["User_password"]))
+                    .map(str::to_owned);
                 options.push(format!("GET_SOURCE_PUBLIC_KEY={}", number("Get_*_public_key")?));
                 options.push(format!("SOURCE_AUTO_POSITION={}", number("Auto_Position")?));
                 number("Auto_Position")? == 1
@@ -117,6 +134,14 @@ impl SavedSource {
         };
         let (options, prefix) = (self.options.join(", "), prefix(self.family));
         format!("{verb} {options}, {prefix}_PASSWORD={password}")
+    }
+
+    /// Starts or stops this source only. `verb` is `START` or `STOP`.
+    pub(crate) fn control(&self, connection: &mut Connection, verb: &str) -> Result<()> {
+        connection.run(match self.family {
+            Family::MariaDb => format!("{verb} REPLICA"),
+            Family::MySql => format!("{verb} REPLICA FOR CHANNEL ''"),
+        })
     }
 
     /// Replication must be stopped, and stays so.

@@ -142,30 +142,39 @@ impl Executor<'_> {
             output::say(&step.commands().join("\n"));
         } else if step.phase == Phase::Completion || matches!(failure, Failure::Unknown(_)) {
             output::say("Fix this error and rerun the command: it resumes from here.");
-        } else if self.roll_back() {
-            let mut text =
-                "All nodes were rolled back, and the database runs as it did before. Any installed packages were kept."
-                    .to_owned();
-            if self.report_not_restored() {
-                "All nodes were rolled back, except for the replication that is named above. Send writes to one node only until \
-                 that is repaired."
-                    .clone_into(&mut text);
-            } else if self.plan.steps.iter().any(|step| step.phase == Phase::Permanent) {
-                text = format!(
-                    "The database was rolled back, but the nodes remain members of the cluster, and with SBD a node that loses \
-                     quorum is reset. To take a node out, run there: systemctl disable sbd; {LEAVE_BY_HAND}."
-                );
-            }
-            output::say_wrapped("", &format!("{text} Fix the error above and rerun the command."));
+        } else {
+            self.roll_back_and_report();
         }
         Health::Critical
+    }
+
+    fn roll_back_and_report(&self) {
+        let (is_complete, lacks_replication) = (self.roll_back(), self.report_not_restored());
+        if !is_complete {
+            return;
+        }
+        let mut text = if self.plan.steps.iter().any(|step| step.phase == Phase::Permanent) {
+            format!(
+                "The database was rolled back, but the nodes remain members of the cluster, and with SBD a node that loses \
+                 quorum is reset. To take a node out, run there: systemctl disable sbd; {LEAVE_BY_HAND}."
+            )
+        } else if lacks_replication {
+            "All nodes were rolled back.".to_owned()
+        } else {
+            "All nodes were rolled back, and the database runs as it did before. Any installed packages were kept."
+                .to_owned()
+        };
+        if lacks_replication {
+            text += " Send writes to one node only until you have checked the replication that is named above.";
+        }
+        output::say_wrapped("", &format!("{text} Fix the error above and rerun the command."));
     }
 
     /// Returns whether there is anything.
     fn report_not_restored(&self) -> bool {
         let mut has_any = false;
         for node in &self.session.nodes {
-            let answer: Result<Option<String>> = session::query(node, &Task::NotRestored);
+            let answer: Result<Option<String>> = session::query(node, &Task::FinishRollBack);
             if let Some(text) = answer.unwrap_or_else(|error| Some(format!("cannot check its replication: {error}"))) {
                 output::say_painted(Colour::Yellow, &format!("{}: {text}", node.name));
                 has_any = true;

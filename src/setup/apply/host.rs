@@ -7,7 +7,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::files as written;
-use super::{fencing_levels, first_election, pacemaker};
+use super::{fencing_levels, first_election, pacemaker, restored};
 use crate::alerts::store::ledger_file;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
@@ -51,8 +51,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::Tune => Tuning::look(resource, node)?.write(),
         Change::DeclareComplete(parameters) => record::declare_complete(&resource.id, parameters),
         Change::CreateAdmin(parameters, login) => provision::create_admin(parameters, login.as_ref()),
-        Change::SaveReplication(_) => Ok(()),
-        Change::RestoreReplication(saved) => saved.restore(),
+        Change::RestoreReplication(saved) => restored::keep(&saved.restore()),
         Change::DropAdmin(parameters) => provision::drop_admin(parameters),
         Change::CreateAccounts => provision::create_replication_accounts(&pacemaker::context()?.resource.parameters),
         Change::WriteAccountScript(host) => {
@@ -64,7 +63,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::RequireCompleteData if has_complete_data()? => Ok(()),
         Change::RequireCompleteData => Err(Error::State(format!("its data is incomplete: baton rebuild {node}"))),
         Change::AllowStart(unit) if has_complete_data()? => systemd::placeholder::remove(unit),
-        Change::AllowStart(_) => Ok(()),
+        Change::AllowStart(_) | Change::SaveReplication(_) => Ok(()),
         Change::MakeReadOnly(path) => make_read_only(path),
         Change::ResetCluster if corosync_conf()?.is_own() => Ok(()),
         Change::ResetCluster => Verb::Stop.apply(&systemd::CLUSTER[..2]).and_then(|()| archive_cib()),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::files::{backup_of, needs_backup};
-use super::{host, pacemaker};
+use super::{host, pacemaker, restored};
 use crate::cluster::corosync;
 use crate::error::{Error, Result};
 use crate::format::{self, Defect};
@@ -24,8 +24,6 @@ use crate::sys::files;
 
 /// Readable only by root, since it holds the previous content of secret files.
 const JOURNAL: &str = "/var/lib/baton/setup/rollback.json";
-/// A node may roll back by itself, before the command asks it to.
-const NOT_RESTORED: &str = "/var/lib/baton/setup/not-restored.txt";
 
 pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
     match phase {
@@ -44,6 +42,7 @@ pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
 }
 
 fn apply_reversibly(changes: &[Change]) -> Result<()> {
+    restored::discard()?;
     let mut journal = read()?;
     for change in changes {
         let undo = undo(change)?;
@@ -64,22 +63,10 @@ pub(crate) fn commit() -> Result<()> {
 pub(crate) fn roll_back() -> Result<()> {
     let journal = read()?;
     for (done, change) in journal.iter().enumerate() {
-        match (host::apply(change), change) {
-            (Err(error), Change::RestoreReplication(_)) => {
-                files::replace(Path::new(NOT_RESTORED), error.to_string().as_bytes())?;
-            }
-            (result, _) => result?,
-        }
+        host::apply(change)?;
         write(&journal[done + 1..])?;
     }
     commit()
-}
-
-/// What the last rollback could not restore. It is reported once.
-pub(crate) fn take_not_restored() -> Result<Option<String>> {
-    let text = files::read(Path::new(NOT_RESTORED))?;
-    files::remove(Path::new(NOT_RESTORED))?;
-    Ok(text.map(|text| String::from_utf8_lossy(&text).into_owned()))
 }
 
 /// The changes that restore the present state after `change`, in order.
@@ -193,6 +180,17 @@ fn encode(changes: &[Change]) -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_journals_of_08f3bee_open_whole() {
+        for mode in ["single", "dual"] {
+            let old = format::released_tests::fixture(&format!("08f3bee-{mode}/rollback"));
+            assert_eq!(
+                json!(parse(&old).unwrap()),
+                serde_json::from_slice::<Value>(&old).unwrap()
+            );
+        }
+    }
 
     #[test]
     fn the_journals_of_an_earlier_release_are_read_in_full() {

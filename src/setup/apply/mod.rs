@@ -8,3 +8,4 @@ mod first_election;
 mod host;
 pub(super) mod journal;
 mod pacemaker;
+pub(super) mod restored;

@@ -181,7 +181,9 @@ impl Change {
             Change::RemoveStaticVip(vip, path) => format!("comment out {vip} in {}", path.display()),
             Change::AddVip(vip) => format!("keep {vip} until the next reboot"),
             Change::DeclareComplete(_) => "let it become writable without its peer".to_owned(),
-            Change::CreateAccounts => format!("create the user {REPLICATION_USER} if it is missing, and grant its privileges"),
+            Change::CreateAccounts => {
+                format!("create the user {REPLICATION_USER} if it is missing, and grant its privileges")
+            }
             Change::MakeReadOnly(_) => "set read_only".to_owned(),
             Change::SetParameter { name, value, .. } => {
                 format!("set {name} to {}", value.as_deref().unwrap_or("its default"))
@@ -211,10 +213,7 @@ impl Change {
             Change::DisableObserver => format!("systemctl disable {}", systemd::OBSERVER),
             Change::Sync => "sync".to_owned(),
             Change::CopyFile(file) => format!("# {}: as on the primary", file.path.display()),
-            Change::CreateDirectories(directories) => {
-                let paths = directories.iter().map(|directory| directory.path.display().to_string());
-                format!("mkdir -p {}", Vec::from_iter(paths).join(" "))
-            }
+            Change::CreateDirectories(directories) => mkdir(directories),
             Change::Link(path, target) => format!("ln -sf {} {}", target.display(), path.display()),
             Change::AddHost(ip, name) => format!("echo '{ip} {name}' >>/etc/hosts"),
             Change::ValidateOptions(_) => "# Let the server check its option files.".to_owned(),
@@ -267,6 +266,11 @@ impl Change {
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
+}
+
+fn mkdir(directories: &[Directory]) -> String {
+    let paths = directories.iter().map(|directory| directory.path.display().to_string());
+    format!("mkdir -p {}", Vec::from_iter(paths).join(" "))
 }
 
 fn standby(node: &str, how: &str) -> String {

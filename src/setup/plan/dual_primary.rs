@@ -1,8 +1,8 @@
 //! The Pacemaker configuration for two writable servers. `crm-examples/dual-primary.crm` gives the reasons.
 
-use crate::cluster::topology::Topology;
 use crate::cluster::configuration::{DUAL_PRIMARY_AGENT, writable_attribute};
 use crate::cluster::crm::{Object, Operation, pairs};
+use crate::cluster::topology::Topology;
 use crate::setup::spec::{ClusterSpec, default_resource};
 use crate::setup::timing::EARLY_FALLBACK;
 

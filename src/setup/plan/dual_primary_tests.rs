@@ -1,8 +1,8 @@
 use super::steps_tests::{commands, dry_run, plan};
 use super::tests::{nodes, running, set, spec};
 use super::{dual_primary, resources};
-use crate::cluster::topology::Topology;
 use crate::cluster::crm;
+use crate::cluster::topology::Topology;
 use crate::setup::spec::{ClusterSpec, default_resource};
 use crate::setup::timing::Timing;
 use crate::setup::vips::Vips;

@@ -4,6 +4,7 @@ pub(super) mod access;
 pub(super) mod change;
 pub(super) mod checks;
 mod cloud;
+mod copy;
 mod drill;
 mod dual_primary;
 pub(super) mod fencing_resources;

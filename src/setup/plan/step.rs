@@ -1,6 +1,7 @@
 //! A plan: the ordered steps of a command.
 
 use super::change::Change;
+use crate::setup::facts::node::NodeFacts;
 
 pub(crate) struct Plan {
     pub(crate) steps: Vec<Step>,
@@ -154,4 +155,21 @@ impl Step {
         }
         lines
     }
+}
+
+pub(super) fn each<'a>(
+    title: &str,
+    phase: Phase,
+    nodes: impl IntoIterator<Item = &'a NodeFacts>,
+    changes: impl Fn(&NodeFacts) -> Vec<Change>,
+) -> Option<Step> {
+    Step::on_each(
+        title,
+        phase,
+        nodes.into_iter().map(|node| (node.node.clone(), changes(node))),
+    )
+}
+
+pub(crate) fn names(nodes: &[&NodeFacts]) -> Vec<String> {
+    nodes.iter().map(|node| node.node.clone()).collect()
 }

@@ -7,7 +7,7 @@ use super::change::Change;
 use super::files::SharedFiles;
 use super::layout::Layout;
 use super::servers::MB;
-use super::step::{Action, Phase, Plan, Step};
+use super::step::{Phase, Plan, Step, each, names};
 use crate::cluster::corosync::{self, Member};
 use crate::platform::systemd::{self, Verb, placeholder};
 use crate::platform::{firewall, packages, sbd};
@@ -229,7 +229,11 @@ impl Layout<'_> {
 
     fn stop_standalone(&self, node: &NodeFacts, files: &SharedFiles) -> Vec<Change> {
         let mut changes = Vec::new();
-        if let Some(server) = node.server.as_ref().filter(|it| it.running && !node.in_cluster) {
+        if let Some(server) = node
+            .server
+            .as_ref()
+            .filter(|it| it.running && !it.schemas.is_empty() && !node.in_cluster)
+        {
             changes.push(Change::SaveReplication(server.parameters.clone()));
         }
         changes.extend(self.stop_units(node));
@@ -318,82 +322,8 @@ impl Layout<'_> {
             Change::Units(Verb::Start, [&[unit.to_owned()], &node.dependents[..]].concat()),
         ]
     }
-
-    fn copy_data(&self) -> Vec<Step> {
-        let (spec, from) = (self.spec, &self.primary.node);
-        let prepare = each(
-            "Prepare the nodes for replication",
-            Phase::Completion,
-            self.nodes,
-            |node| {
-                // Not before the cluster has the virtual IP: until then, a reboot must bring it back.
-                let places = node.static_vip.iter();
-                let mut changes =
-                    Vec::from_iter(places.map(|(vip, place, _)| Change::RemoveStaticVip(*vip, place.path.clone())));
-                if node.node == *from && matches!(spec.mode, Mode::Create) {
-                    changes.push(Change::UpdateFencingLevels);
-                }
-                if node.node == *from && !self.recipients.is_empty() {
-                    changes.push(Change::CreateAccounts);
-                }
-                if node.node == *from && !self.local_accounts().is_empty() {
-                    changes.push(Change::WriteAccountScript(self.client_hosts()));
-                }
-                changes
-            },
-        );
-        let mut steps = Vec::from_iter(prepare);
-        for recipient in &self.recipients {
-            let (node, datadir) = (recipient.node.clone(), &self.server.datadir);
-            let fate = match recipient.server.as_ref().map(|server| &server.datadir) {
-                Some(own) if own != datadir => format!("kept in {own}, and the copy goes to {datadir}"),
-                _ if spec.discard_old => "DELETED (--discard-old)".to_owned(),
-                _ => format!("kept in {datadir}/.baton/before-setup-*"),
-            };
-            let title = format!(
-                "Replace the data of {node} with a copy from {from}, which stays online. Tables and rows that only {node} has \
-                 will not be in the cluster. Its current data is {fate}"
-            );
-            let (from, discard_old) = (from.clone(), spec.discard_old);
-            steps.push(Step::new(
-                title,
-                Phase::Completion,
-                Action::Rebuild {
-                    node,
-                    from,
-                    discard_old,
-                },
-            ));
-        }
-        if !self.recipients.is_empty() {
-            let action = Action::AwaitReplicas(names(&self.recipients));
-            steps.push(Step::new(
-                "Wait for semi-synchronous replication",
-                Phase::Completion,
-                action,
-            ));
-        }
-        steps
-    }
-}
-
-fn each<'a>(
-    title: &str,
-    phase: Phase,
-    nodes: impl IntoIterator<Item = &'a NodeFacts>,
-    changes: impl Fn(&NodeFacts) -> Vec<Change>,
-) -> Option<Step> {
-    Step::on_each(
-        title,
-        phase,
-        nodes.into_iter().map(|node| (node.node.clone(), changes(node))),
-    )
 }
 
 pub(crate) fn enable(units: &[&str]) -> [Change; 2] {
     [Change::units(Verb::Enable, units), Change::units(Verb::Start, units)]
-}
-
-pub(crate) fn names(nodes: &[&NodeFacts]) -> Vec<String> {
-    nodes.iter().map(|node| node.node.clone()).collect()
 }

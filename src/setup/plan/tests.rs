@@ -4,7 +4,7 @@ use ipnet::IpNet;
 
 use super::checks::LEAVE_BY_HAND;
 use super::layout::Layout;
-use super::steps::names;
+use super::step::names;
 use super::warnings::warnings;
 use crate::cluster::topology::Topology;
 use crate::health::problems::Problem;

@@ -20,10 +20,13 @@ const STEP: Duration = Duration::from_millis(100);
 const SETTLE: Duration = Duration::from_secs(2);
 
 /// Not `Debug`: it has the replication password.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedReplication {
     parameters: Parameters,
+    /// baton could not log in, so the other fields say nothing.
+    is_unknown: bool,
     read_only: bool,
+    super_read_only: bool,
     source: Option<SavedSource>,
     was_running: bool,
     /// Nothing more could be applied between the saving and the server's stop.
@@ -44,13 +47,20 @@ fn observe(config: &Config) -> Result<Server> {
 }
 
 impl SavedReplication {
-    /// None if there is nothing to restore, or no server that lets baton log in.
+    /// None if there is nothing to restore.
     pub(crate) fn read(parameters: &Parameters) -> Result<Option<SavedReplication>> {
-        let Ok(config) = login(parameters) else { return Ok(None) };
+        let Ok(config) = login(parameters) else {
+            return Ok(Some(SavedReplication {
+                is_unknown: true,
+                ..SavedReplication::default()
+            }));
+        };
         let server = observe(&config)?;
         let mut connection = connect::local_connection(&config, ASK)?;
         let family = dialect::product(&mut connection)?.family;
-        let threads = server.link.map_or([Thread::Stopped; 2], |link| [link.receiver, link.applier]);
+        let threads = server
+            .link
+            .map_or([Thread::Stopped; 2], |link| [link.receiver, link.applier]);
         let is_final = match threads {
             [_, Thread::Stopped] => true,
             [Thread::Running, _] => false,
@@ -65,27 +75,37 @@ impl SavedReplication {
         }
         Ok((server.read_only || source.is_some()).then(|| SavedReplication {
             parameters: parameters.clone(),
+            is_unknown: false,
             read_only: server.read_only,
+            super_read_only: family == Family::MySql && server.fully_read_only,
             source,
             was_running: !threads.contains(&Thread::Stopped),
             is_final,
         }))
     }
 
-    /// # Errors
-    /// They say what was not restored, and how to do that by hand.
-    pub(crate) fn restore(&self) -> Result<()> {
-        self.try_restore().map_err(|error| {
-            Error::State(match &self.source {
-                Some(source) => format!(
-                    "replication from {} does not run as it did before: {error}. If SHOW REPLICA STATUS is empty, this was its \
-                     configuration: {}",
-                    source.host,
-                    source.statement("'PASSWORD'")
-                ),
-                None => format!("read_only was ON, and may be OFF now: {error}"),
-            })
-        })
+    /// Restores the server's settings. Its source may still be down, so [`Restored::finish`] follows once all nodes are back.
+    pub(crate) fn restore(&self) -> Restored {
+        let problem = match (self.is_unknown, &self.source) {
+            (true, _) => Some(
+                "baton could not log in to this server, which was restarted: check its read_only and SHOW REPLICA STATUS"
+                    .to_owned(),
+            ),
+            (false, Some(source)) => self.try_restore().err().map(|error| not_running(source, &error)),
+            (false, None) => {
+                let error = self.try_restore().err();
+                error.map(|error| format!("read_only was ON, and may be OFF now: {error}"))
+            }
+        };
+        let mut source = self.source.clone().filter(|_| self.was_running);
+        if let Some(source) = &mut source {
+            source.password = None;
+        }
+        Restored {
+            parameters: self.parameters.clone(),
+            source,
+            problem,
+        }
     }
 
     fn try_restore(&self) -> Result<()> {
@@ -94,26 +114,73 @@ impl SavedReplication {
         if self.read_only {
             connection.run("SET GLOBAL read_only = ON")?;
         }
+        if self.super_read_only {
+            connection.run("SET GLOBAL super_read_only = ON")?;
+        }
         let Some(source) = &self.source else { return Ok(()) };
         if observe(&config)?.link.is_none() {
             let refuse = |reason: &str| Err(Error::State(reason.to_owned()));
             match &source.password {
-                _ if !self.is_final && !source.uses_gtids => return refuse("its position may have advanced since it was saved"),
+                _ if !self.is_final && !source.uses_gtids => {
+                    return refuse("its position may have advanced since it was saved");
+                }
                 None => return refuse("its password could not be read"),
                 Some(password) => source.restore(&mut connection, password)?,
             }
         }
-        if !self.was_running {
-            return Ok(());
-        }
-        connection.run("START REPLICA")?;
-        Deadline::after(SETTLE).pause(SETTLE);
-        // The source may still be down: it is rolled back later.
-        match observe(&config)?.link.and_then(|link| link.problem()) {
-            Some(problem) => Err(Error::State(problem.to_string())),
-            None => Ok(()),
-        }
+        source.control(&mut connection, if self.was_running { "START" } else { "STOP" })
     }
+}
+
+/// The result of [`SavedReplication::restore`], without secrets.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Restored {
+    parameters: Parameters,
+    /// The source from which replication has to run.
+    source: Option<SavedSource>,
+    problem: Option<String>,
+}
+
+impl Restored {
+    /// Returns what is not as it was before, and how to repair that by hand.
+    pub(crate) fn finish(self) -> Option<String> {
+        let Some(source) = self.source.as_ref().filter(|_| self.problem.is_none()) else {
+            return self.problem;
+        };
+        let error = resume(&self.parameters, source).err()?;
+        Some(not_running(source, &error))
+    }
+}
+
+/// The receiver may have given up on its source meanwhile, or may wait a minute for its next attempt.
+fn resume(parameters: &Parameters, source: &SavedSource) -> Result<()> {
+    let config = login(parameters)?;
+    let mut connection = connect::local_connection(&config, ASK)?;
+    source.control(&mut connection, "STOP")?;
+    source.control(&mut connection, "START")?;
+    let deadline = Deadline::after(ASK);
+    deadline.pause(SETTLE);
+    deadline.poll("the connection to the source", STEP, || {
+        let Some(link) = observe(&config)?.link else {
+            return Ok(None);
+        };
+        if [link.receiver, link.applier] == [Thread::Running; 2] {
+            return Ok(Some(()));
+        }
+        match link.receiver_error.or(link.applier_error) {
+            Some(error) => Err(Error::State(format!("error {}: {}", error.code, error.text))),
+            None => Ok(None),
+        }
+    })
+}
+
+fn not_running(source: &SavedSource, error: &Error) -> String {
+    format!(
+        "replication from {} does not run as it did before, or that cannot be checked: {error}. If SHOW REPLICA STATUS is empty, \
+         this was its configuration: {}",
+        source.host,
+        source.statement("'PASSWORD'")
+    )
 }
 
 fn await_applied(connection: &mut Connection, family: Family) -> bool {
