@@ -13,7 +13,19 @@ use crate::sys::clock;
 const NAMED: usize = 5;
 
 pub(super) fn record(context: &ClusterContext) -> Record {
-    Record::read(&context.configuration, &context.resource.id)
+    let mut record = Record::read(&context.configuration, &context.resource.id);
+    if record.differences.is_empty() {
+        return record;
+    }
+    // A node may have been removed since.
+    let members = context.nodes();
+    for difference in &mut record.differences {
+        difference.nodes.retain(|node| members.contains(node));
+    }
+    record
+        .differences
+        .retain(|it| !it.nodes.is_empty() && members.len() > 1);
+    record
 }
 
 pub(crate) fn differences(context: &ClusterContext, record: &Record) -> Option<Problem> {
@@ -30,11 +42,16 @@ pub(crate) fn differences(context: &ClusterContext, record: &Record) -> Option<P
     let nodes: BTreeSet<&String> = record.differences.iter().flat_map(|it| &it.nodes).collect();
     let mut commands = vec!["baton verify    # names differing rows, and clears this once they are equal".to_owned()];
     if context.topology() == Topology::DualPrimary {
-        text += "Correct the rows by writing them again. If that is not possible, rebuild the node that has the wrong ones:";
+        text += "Correct the rows on the node that has the wrong ones, after SET sql_log_bin=0. If there are too many, rebuild \
+                 that node:";
         commands.push("baton rebuild NODE".to_owned());
     } else if context.is_primary(&first.reference) {
         text += "Copy any rows that you need from the replica to the primary, and rebuild the replica. Its old data is kept:";
-        commands.splice(0..0, nodes.iter().map(|node| format!("baton rebuild {node}")));
+        commands.extend(
+            nodes
+                .iter()
+                .map(|node| format!("baton rebuild {node} --from {}", first.reference)),
+        );
     } else {
         text += &format!("{} was the primary at that time. Compare them again:", first.reference);
     }

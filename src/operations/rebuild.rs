@@ -4,14 +4,15 @@ use std::time::Instant;
 
 use super::standby::{pause_now, resume};
 use super::{Answer, peer};
-use crate::cluster::topology::Topology;
 use crate::cluster::configuration::discarded_attribute;
+use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
 use crate::mysql::admin::overview::{Cure, Member, Overview, Position};
 use crate::mysql::dual_primary::resolve;
 use crate::mysql::reseed::{self, OldData};
+use crate::mysql::verify;
 use crate::output::{self, Bar, confirm};
 use crate::remote;
 
@@ -139,6 +140,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     // Somebody may have tried to start the server meanwhile.
     context.refresh()?;
     let health = resume(context, node)?;
+    verify::record::note_copy(&context.tools, &context.resource.id, node, &plan.from)?;
     list_kept(context, node)?;
     Ok(health)
 }

@@ -13,7 +13,7 @@ use crate::health::Health;
 use crate::health::problems::Problem;
 use crate::health::summary::summarize;
 use crate::mysql::admin::options;
-use crate::mysql::admin::overview::{Condition};
+use crate::mysql::admin::overview::Condition;
 use crate::output::{self, confirm};
 use crate::platform::systemd;
 

@@ -79,7 +79,8 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
     tables.extend(Record::read(&context.configuration, &context.resource.id).tables());
     let tables = select(tables, &options.names)?;
     if !options.json {
-        output::say(&format!("Comparing {} tables on {}.", tables.len(), nodes.join(", ")));
+        let noun = if tables.len() == 1 { "table" } else { "tables" };
+        output::say(&format!("Comparing {} {noun} on {}.", tables.len(), nodes.join(", ")));
     }
     let (mut verdicts, mut findings) = (BTreeMap::new(), Vec::new());
     let ticker = (!options.json).then(Ticker::start);
@@ -87,7 +88,10 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
         if let Some(ticker) = &ticker {
             ticker.describe(format!("{table}, table {number} of {}", tables.len()));
         }
-        let verdict = comparison.compare(table)?;
+        let verdict = comparison.compare(table).inspect_err(|_| {
+            // What has been found so far still holds.
+            let _ = record::store(&context.tools, &context.resource.id, &nodes, &verdicts, Scope::Partial);
+        })?;
         findings.extend(finding(table, &verdict, &primary));
         verdicts.insert(table.clone(), verdict);
     }
@@ -115,7 +119,9 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
 
 fn select(mut tables: BTreeSet<TableName>, names: &[String]) -> Result<BTreeSet<TableName>> {
     let is_named = |table: &TableName, name: &String| {
-        [name.clone(), name.replace('`', "")].iter().any(|name| *name == table.schema || *name == table.to_string())
+        [name.clone(), name.replace('`', "")]
+            .iter()
+            .any(|name| *name == table.schema || *name == table.to_string())
     };
     if let Some(name) = names.iter().find(|name| !tables.iter().any(|it| is_named(it, name))) {
         return Err(Error::State(format!(
@@ -165,10 +171,16 @@ fn print(report: &Report, time: Duration, advice: Option<Problem>) {
     }
     if !report.skipped_nodes.is_empty() {
         let nodes = report.skipped_nodes.join(", ");
-        output::say(&format!("\nNot compared, because it does not replicate: {nodes}. See `baton status`."));
+        output::say(&format!(
+            "\nNot compared, because it does not replicate: {nodes}. See `baton status`."
+        ));
     }
     if report.findings.is_empty() {
-        let text = format!("The rows are equal: {} were compared in {}.", report.rows, seconds(time));
+        let text = format!(
+            "The rows are equal: {} were compared in {}.",
+            report.rows,
+            seconds(time)
+        );
         output::say_painted(Colour::Green, &text);
     }
     if let Some(problem) = advice {

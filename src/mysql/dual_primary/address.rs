@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::host::PairHost;
 use super::node::Node;
 use crate::cluster::Cluster;
-use crate::cluster::configuration::Resource;
+use crate::cluster::topology::Topology;
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::store::age;
 use crate::mysql::config;
@@ -47,7 +47,11 @@ pub(crate) fn before_start(address: &Context) -> Result<()> {
 fn await_databases(address: &Context) -> Result<()> {
     let cluster = Cluster::open(address)?;
     let cib = cluster.configuration()?;
-    for database in cib.resources().into_iter().filter(Resource::is_dual_primary) {
+    for database in cib
+        .resources()
+        .into_iter()
+        .filter(|it| it.topology() == Topology::DualPrimary)
+    {
         if cib.addresses_of(&database).iter().any(|it| it.id == address.instance) {
             let (context, config) = config::of(&database, &cluster.node, address.deadline.remaining())?;
             let limit = address.deadline.remaining() / 2;

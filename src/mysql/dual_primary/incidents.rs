@@ -11,7 +11,7 @@ use crate::cluster::status::{FenceResult, Status};
 use crate::error::{Error, Result};
 use crate::format;
 use crate::mysql::agent::host::fact;
-use crate::mysql::node::Store;
+use crate::mysql::node::{LocalServer, Store};
 use crate::ocf::Outcome;
 use crate::sys::clock;
 
@@ -88,10 +88,16 @@ pub(crate) fn all(cib: &Configuration, status: Option<&Status>, resource: &str) 
 pub(super) fn record(pair: &PairHost<'_>, outcome: &Outcome) -> Result<()> {
     let (host, instance) = (&pair.host, &pair.context.instance);
     let finding = outcome.reason.as_deref().unwrap_or("none");
-    if host.unchanged_for("finding", finding)? < SETTLED {
-        return forget_check(pair);
+    let lasts = host.unchanged_for("finding", finding)?;
+    if lasts.is_zero() {
+        forget_check(pair)?;
     }
-    if host.is_marked(OPTION, "recorded")? {
+    let is_recovering = outcome.reason.is_some() && lasts < SETTLED;
+    if is_recovering || host.is_marked(OPTION, "recorded")? {
+        return Ok(());
+    }
+    // A node that has booted alone may have an outdated CIB. A change could make that prevail over its peer's.
+    if pair.host.connect()?.observe()?.read_only {
         return Ok(());
     }
     let cib = pair.cluster.configuration()?;
@@ -99,7 +105,8 @@ pub(super) fn record(pair: &PairHost<'_>, outcome: &Outcome) -> Result<()> {
     if incidents != stored(&cib, instance) {
         let entries: Vec<_> = incidents.iter().map(format::versioned).collect();
         let json = serde_json::to_string(&entries).map_err(|error| Error::os("encoding the history", error))?;
-        pair.cluster.set_property(&fact(instance, OPTION), &escape_non_ascii(&json))?;
+        pair.cluster
+            .set_property(&fact(instance, OPTION), &escape_non_ascii(&json))?;
     }
     host.mark_as(OPTION, "recorded")
 }

@@ -38,6 +38,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const ASK: Duration = Duration::from_secs(2);
 /// MariaDB opens the definition of every table to list their columns.
 const LISTING: Duration = Duration::from_secs(600);
+/// The next statement of a migration may be waiting for the query.
+const QUERY_LIMIT: Duration = Duration::from_secs(5);
 /// After a comparison that replication has interrupted.
 const RETRY: Duration = Duration::from_secs(30);
 
@@ -118,7 +120,7 @@ fn compare_changed(pair: &PairHost<'_>) -> Result<()> {
             let verdicts = compare(config, &nodes, &changed)?;
             let tools = Tools::new(pair.context.sbin_dir(), Deadline::after(LISTING));
             record::store(&tools, instance, &nodes, &verdicts, Scope::SchemaChange)?;
-            log::info(&format!("compared {} tables whose definition has changed", verdicts.len()));
+            log::info(&format!("tables compared after a schema change: {}", verdicts.len()));
         }
     }
     let layouts = layouts.into_iter().collect();
@@ -132,7 +134,7 @@ fn compare_changed(pair: &PairHost<'_>) -> Result<()> {
 /// What another attempt would not overcome is a verdict, so that `baton status` reports it.
 fn compare(config: &Config, nodes: &[String; 2], changed: &[&TableName]) -> Result<BTreeMap<TableName, Verdict>> {
     let attempt = || {
-        let mut comparison = Comparison::with(config, &nodes[0], nodes)?;
+        let mut comparison = Comparison::with(config, &nodes[0], nodes, QUERY_LIMIT)?;
         let mut verdicts = BTreeMap::new();
         for table in comparison.tables()? {
             if changed.binary_search(&&table).is_ok() {
@@ -143,9 +145,12 @@ fn compare(config: &Config, nodes: &[String; 2], changed: &[&TableName]) -> Resu
         Ok(verdicts)
     };
     match attempt() {
-        Err(error @ (Error::NoPermission { .. } | Error::Silent { .. })) => {
+        Err(error @ Error::NoPermission { .. }) => {
             let verdict = Verdict::NotCompared(error.to_string());
-            Ok(changed.iter().map(|table| ((*table).clone(), verdict.clone())).collect())
+            Ok(changed
+                .iter()
+                .map(|table| ((*table).clone(), verdict.clone()))
+                .collect())
         }
         other => other,
     }

@@ -13,9 +13,8 @@ use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::config::{self, Config};
 use crate::mysql::connection::Connection;
-use crate::mysql::dialect::table::Table;
 pub(crate) use crate::mysql::dialect::table::checksum::TableName;
-use crate::mysql::dialect::table::checksum::{self, Chunk};
+use crate::mysql::dialect::table::checksum::{self, Chunk, Layout};
 use crate::sys::deadline::Deadline;
 use servers::Servers;
 
@@ -25,6 +24,7 @@ const MOST_ROWS: u64 = 200_000;
 /// One would do, except for a row that keeps returning to an earlier value.
 const ROUNDS: usize = 12;
 const BETWEEN_ROUNDS: Duration = Duration::from_millis(50);
+const QUERY_LIMIT: Duration = Duration::from_secs(120);
 /// ER_BAD_DB_ERROR and ER_NO_SUCH_TABLE.
 const MISSING: [u16; 2] = [1049, 1146];
 
@@ -35,7 +35,9 @@ type Items = BTreeMap<String, String>;
 pub(crate) enum Verdict {
     Equal,
     /// Its columns differ, or a server lacks it. The nodes are those that differ from the first one.
-    DefinitionDiffers { nodes: BTreeSet<String> },
+    DefinitionDiffers {
+        nodes: BTreeSet<String>,
+    },
     /// `examples` are SQL conditions for the rows in the first chunk that differs; none without a primary key.
     RowsDiffer {
         nodes: BTreeSet<String>,
@@ -65,11 +67,12 @@ impl Comparison {
     /// [`Error::NoPermission`] when an account may not read all tables.
     pub(crate) fn open(resource: &Resource, own_name: &str, nodes: &[String]) -> Result<Comparison> {
         let (_, config) = config::of(resource, own_name, servers::LIMIT)?;
-        Comparison::with(&config, own_name, nodes)
+        Comparison::with(&config, own_name, nodes, QUERY_LIMIT)
     }
 
-    pub(super) fn with(config: &Config, own_name: &str, nodes: &[String]) -> Result<Comparison> {
-        let servers = Servers::connect(config, own_name, nodes)?;
+    /// A table with a query that takes longer than `limit` is not compared.
+    pub(super) fn with(config: &Config, own_name: &str, nodes: &[String], limit: Duration) -> Result<Comparison> {
+        let servers = Servers::connect(config, own_name, nodes, limit)?;
         Ok(Comparison { servers, rows: 0 })
     }
 
@@ -95,7 +98,7 @@ impl Comparison {
     fn compare_table(&mut self, name: &TableName) -> Result<Verdict> {
         let columns = |connection: &mut Connection| {
             let table = read(connection, name)?;
-            Ok(only(format!("{:?}", table.map(|table| table.columns))))
+            Ok(only(format!("{:?}", table.map(|layout| layout.table.columns))))
         };
         if let Agreement::Differs(nodes, _) = self.agreement(columns)? {
             return Ok(Verdict::DefinitionDiffers { nodes });
@@ -114,7 +117,7 @@ impl Comparison {
         }
     }
 
-    fn compare_chunk(&mut self, table: &Table, chunk: &Chunk) -> Result<Verdict> {
+    fn compare_chunk(&mut self, table: &Layout, chunk: &Chunk) -> Result<Verdict> {
         let checksums = self.servers.ask(|connection| table.checksum(connection, chunk))?;
         let rows = checksums.iter().map(|checksum| checksum.rows).max().unwrap_or_default();
         self.rows += rows;
@@ -178,8 +181,8 @@ fn only(item: String) -> Items {
     Items::from([(item, String::new())])
 }
 
-fn read(connection: &mut Connection, table: &TableName) -> Result<Option<Table>> {
-    match Table::read(connection, &table.schema, &table.name) {
+fn read(connection: &mut Connection, table: &TableName) -> Result<Option<Layout>> {
+    match Layout::read(connection, table) {
         Err(Error::Sql { code, .. }) if MISSING.contains(&code) => Ok(None),
         other => other.map(Some),
     }

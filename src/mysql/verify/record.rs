@@ -69,7 +69,9 @@ impl Record {
         let Some(reference) = nodes.first() else { return };
         if scope == Scope::Complete {
             self.has_more = false;
-            self.at = Some(clock::utc_stamp());
+            if !verdicts.values().any(|it| matches!(it, Verdict::NotCompared(_))) {
+                self.at = Some(clock::utc_stamp());
+            }
         }
         self.skipped.retain(|skipped| !verdicts.contains_key(&skipped.table));
         self.differences.retain(|known| {
@@ -84,7 +86,8 @@ impl Record {
                 Verdict::NotCompared(reason) => self.skipped.push(Skipped { table, reason }),
                 Verdict::DefinitionDiffers { nodes } | Verdict::RowsDiffer { nodes, .. } => {
                     let reference = reference.clone();
-                    self.differences.retain(|known| known.table != table || !known.nodes.is_subset(&nodes));
+                    self.differences
+                        .retain(|known| known.table != table || !known.nodes.is_subset(&nodes));
                     self.differences.push(Difference {
                         table,
                         reference,
@@ -97,6 +100,18 @@ impl Record {
         self.has_more |= self.differences.len() > KEPT;
         self.differences.truncate(KEPT);
         self.skipped.truncate(KEPT);
+    }
+
+    /// A node now has a copy of the donor's data.
+    fn note_copy(&mut self, node: &str, donor: &str) {
+        for difference in &mut self.differences {
+            if difference.reference == node {
+                difference.nodes.remove(donor);
+            } else if !difference.nodes.contains(donor) {
+                difference.nodes.remove(node);
+            }
+        }
+        self.differences.retain(|difference| !difference.nodes.is_empty());
     }
 
     /// The tables that it names, which may have been dropped since.
@@ -114,10 +129,19 @@ pub(crate) fn store(
     verdicts: &BTreeMap<TableName, Verdict>,
     scope: Scope,
 ) -> Result<Record> {
+    change(tools, resource, |record| record.update(nodes, verdicts, scope))
+}
+
+/// After a rebuild.
+pub(crate) fn note_copy(tools: &Tools, resource: &str, node: &str, donor: &str) -> Result<()> {
+    change(tools, resource, |record| record.note_copy(node, donor)).map(drop)
+}
+
+fn change(tools: &Tools, resource: &str, edit: impl FnOnce(&mut Record)) -> Result<Record> {
     let cluster = Cluster::outside_action(tools.with(Deadline::after(LIMIT)), resource, "");
     let before = Record::read(&cluster.configuration()?, resource);
     let mut record = before.clone();
-    record.update(nodes, verdicts, scope);
+    edit(&mut record);
     if record != before {
         let json = serde_json::to_string(&format::versioned(&record));
         let json = json.map_err(|error| Error::os("encoding the result", error))?;
@@ -147,10 +171,20 @@ mod tests {
         let differs = Verdict::DefinitionDiffers { nodes };
         update(&mut record, &all, &differs, 2, Scope::Partial);
         update(&mut record, &["n1", "n2"], &Verdict::Equal, 2, Scope::Partial);
-        update(&mut record, &all, &Verdict::NotCompared(String::new()), 2, Scope::Partial);
+        update(
+            &mut record,
+            &all,
+            &Verdict::NotCompared(String::new()),
+            2,
+            Scope::Partial,
+        );
         assert_eq!((record.differences.len(), record.skipped.len()), (2, 2));
         update(&mut record, &["n3", "n1"], &Verdict::Equal, 1, Scope::Partial);
         assert_eq!((record.differences.len(), record.skipped.len()), (1, 1));
+        record.note_copy("n2", "n3");
+        assert_eq!(record.differences.len(), 1);
+        record.note_copy("n3", "n1");
+        assert_eq!(record.differences.len(), 0);
 
         update(&mut record, &all, &differs, KEPT + 1, Scope::Partial);
         update(&mut record, &all, &Verdict::Equal, KEPT + 1, Scope::Partial);

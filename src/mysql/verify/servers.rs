@@ -12,7 +12,7 @@ use crate::mysql::server::connect;
 use crate::mysql::state::Thread;
 use crate::sys::deadline::Deadline;
 
-/// For one query, and for a replica to catch up.
+/// For a reply, and for a replica to catch up.
 pub(super) const LIMIT: Duration = Duration::from_secs(600);
 const STEP: Duration = Duration::from_millis(20);
 
@@ -26,7 +26,7 @@ struct Server {
 pub(super) struct Servers(Vec<Server>);
 
 impl Servers {
-    pub(super) fn connect(config: &Config, own_name: &str, nodes: &[String]) -> Result<Servers> {
+    pub(super) fn connect(config: &Config, own_name: &str, nodes: &[String], limit: Duration) -> Result<Servers> {
         let mut servers = Vec::new();
         for node in nodes {
             let open = || {
@@ -45,7 +45,7 @@ impl Servers {
                     hint: format!("run this on the primary: {grant}"),
                 });
             }
-            queries.run(checksum::SESSION)?;
+            checksum::prepare_session(&mut queries, limit)?;
             servers.push(Server {
                 node: node.clone(),
                 queries,
@@ -91,6 +91,12 @@ impl Servers {
             if !state.read_only {
                 let position = state.binlog_position.union(&state.gtids.resume_position());
                 goals.push((server.node.clone(), position));
+                // A replica shows a commit that still waits for an acknowledgement here, and is not visible yet.
+                let goal = state.semi_sync.acknowledged + state.semi_sync.waiting;
+                Deadline::after(LIMIT).poll(&format!("the commits on {}", server.node), STEP, || {
+                    let now = server.replication.observe_as_peer()?.semi_sync;
+                    Ok((now.waiting == 0 || now.acknowledged >= goal).then_some(()))
+                })?;
             }
         }
         if goals.is_empty() {

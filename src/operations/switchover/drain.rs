@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::raise_score;
-use crate::cluster::topology::Topology;
 use crate::cluster::configuration::{Configuration, Resource};
+use crate::cluster::topology::Topology;
 use crate::context::{self, ClusterContext, Standby};
 use crate::error::{Error, Result, seconds};
 use crate::floating_ip::{self, Relay};

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Column, Table, identifier};
 use crate::error::Result;
-use crate::mysql::connection::Connection;
+use crate::mysql::connection::{Connection, Row};
 
-/// A table that is being altered is waited for, but not for ever.
-pub(crate) const SESSION: &str = "SET SESSION time_zone='+00:00', lock_wait_timeout=300";
-const OF_APPLICATIONS: &str = "TABLE_SCHEMA NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys', 'baton')";
+const OF_APPLICATIONS: &str =
+    "TABLE_SCHEMA NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys', 'baton')";
 const SCHEMA_CHANGES: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_table', 'Com_rename_table')";
 const RUNNING_CHANGES: &str = "SELECT COUNT(*) AS Value FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() \
     AND UPPER(LEFT(INFO, 1000)) RLIKE '(ALTER|RENAME)[[:space:]]'";
@@ -44,6 +44,25 @@ pub(crate) struct Checksum {
     pub(crate) sum: String,
 }
 
+/// A table, and how its rows are found.
+pub(crate) struct Layout {
+    pub(crate) table: Table,
+    /// The primary key, or else a unique key without NULL values; empty if there is neither.
+    key: Vec<Column>,
+    /// How many leading columns of the key can bound a chunk.
+    ordered: usize,
+}
+
+/// A query keeps an `ALTER TABLE` waiting, and the applications behind that, so the server ends it at `limit`.
+pub(crate) fn prepare_session(connection: &mut Connection, limit: Duration) -> Result<()> {
+    connection.run("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")?;
+    let (seconds, millis) = (limit.as_secs(), limit.as_millis());
+    connection.run(format!(
+        "SET time_zone='+00:00', lock_wait_timeout={seconds} /*M! , max_statement_time={seconds} */ \
+         /*!80000 , max_execution_time={millis} */"
+    ))
+}
+
 /// The applications' tables, without views.
 pub(crate) fn tables(connection: &mut Connection) -> Result<Vec<TableName>> {
     let query = format!(
@@ -53,12 +72,12 @@ pub(crate) fn tables(connection: &mut Connection) -> Result<Vec<TableName>> {
     Ok(by_table(connection, &query)?.into_keys().collect())
 }
 
-/// For each table, a number that changes with the names, types or order of its columns.
+/// For each table, a number that changes with the names, types, character sets or order of its columns.
 pub(crate) fn layouts(connection: &mut Connection) -> Result<BTreeMap<TableName, u64>> {
     let query = format!(
         "SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, \
-         SUM(CRC32(CONCAT_WS(',', ORDINAL_POSITION, CRC32(COLUMN_NAME), CRC32(COLUMN_TYPE)))) AS digest \
-         FROM information_schema.COLUMNS WHERE {OF_APPLICATIONS} GROUP BY TABLE_SCHEMA, TABLE_NAME"
+         SUM(CRC32(CONCAT_WS(',', ORDINAL_POSITION, CRC32(COLUMN_NAME), CRC32(COLUMN_TYPE), CRC32(CHARACTER_SET_NAME)))) \
+         AS digest FROM information_schema.COLUMNS WHERE {OF_APPLICATIONS} GROUP BY TABLE_SCHEMA, TABLE_NAME"
     );
     by_table(connection, &query)
 }
@@ -80,12 +99,44 @@ pub(crate) fn schema_activity(connection: &mut Connection) -> Result<String> {
     Ok(counts.join(" "))
 }
 
-impl Table {
+impl Layout {
+    pub(crate) fn read(connection: &mut Connection, name: &TableName) -> Result<Layout> {
+        let table = Table::read(connection, &name.schema, &name.name)?;
+        // The server lists the primary key first, then the unique keys without NULL values.
+        let mut parts = connection.rows(&format!("SHOW KEYS FROM {} WHERE Non_unique = 0", table.quoted()))?;
+        let first = parts
+            .first()
+            .and_then(|part| part.get(&["Key_name"]))
+            .map(str::to_owned);
+        parts.retain(|part| part.get(&["Key_name"]) == first.as_deref());
+        let column = |part: &Row| {
+            let found = table
+                .columns
+                .iter()
+                .find(|it| part.get(&["Column_name"]) == Some(&it.name));
+            found.filter(|_| part.get(&["Null"]) != Some("YES")).cloned()
+        };
+        let key: Vec<Column> = parts.iter().map(column).collect::<Option<_>>().unwrap_or_default();
+        // The index cannot sort by a prefix, a hash or in mixed directions, and some types sort differently than they compare.
+        let is_ordered = |(part, column): &(&Row, &Column)| {
+            part.get(&["Sub_part"]).is_none()
+                && part.get(&["Index_type"]) == Some("BTREE")
+                && part.get(&["Collation"]) == parts[0].get(&["Collation"])
+                && !column.is(&["enum", "set", "bit", "float"])
+        };
+        let ordered = parts.iter().zip(&key).take_while(is_ordered).count();
+        Ok(Layout { table, key, ordered })
+    }
+
     /// Where the chunk ends that has `rows` rows; none if it reaches the end of the table, or the key cannot bound it.
-    pub(crate) fn chunk_end(&self, connection: &mut Connection, after: Option<&Bound>, rows: u64) -> Result<Option<Bound>> {
-        let key = self.key_columns();
-        // These sort differently than they compare with a literal.
-        if key.is_empty() || key.iter().any(|column| column.is(&["enum", "set", "bit", "float"])) {
+    pub(crate) fn chunk_end(
+        &self,
+        connection: &mut Connection,
+        after: Option<&Bound>,
+        rows: u64,
+    ) -> Result<Option<Bound>> {
+        let key = &self.key[..self.ordered];
+        if key.is_empty() {
             return Ok(None);
         }
         let names: Vec<String> = key.iter().map(|column| identifier(&column.name)).collect();
@@ -94,17 +145,21 @@ impl Table {
         let found = connection.rows(&format!(
             "SELECT {} FROM {} WHERE {condition} ORDER BY {} LIMIT 1 OFFSET {}",
             literals.collect::<Vec<_>>().join(", "),
-            self.quoted(),
+            self.table.quoted(),
             names.join(", "),
             rows - 1
         ))?;
-        let end = found.first().map(|row| row.columns().map(|(_, value)| value.to_owned()).collect());
+        let end = found
+            .first()
+            .map(|row| row.columns().map(|(_, value)| value.to_owned()).collect());
         Ok(end.filter(|end| Some(end) != after))
     }
 
     pub(crate) fn checksum(&self, connection: &mut Connection, chunk: &Chunk) -> Result<Checksum> {
         let (hash, rows) = (self.row_hash(), self.rows_of(chunk));
-        let row = connection.row(&format!("SELECT COUNT(*) AS n, COALESCE(SUM({hash}), 0) AS total {rows}"))?;
+        let row = connection.row(&format!(
+            "SELECT COUNT(*) AS n, COALESCE(SUM({hash}), 0) AS total {rows}"
+        ))?;
         Ok(Checksum {
             rows: row.number(&["n"])?,
             sum: row.text(&["total"])?.to_owned(),
@@ -113,7 +168,7 @@ impl Table {
 
     /// Each row's content as a hash, with the condition that finds the row. That is empty without a primary key.
     pub(crate) fn row_hashes(&self, connection: &mut Connection, chunk: &Chunk) -> Result<BTreeMap<String, String>> {
-        let key = self.key_columns();
+        let key = &self.key;
         let mut wanted = vec![self.row_hash()];
         wanted.extend(key.iter().map(|column| column.literal(&identifier(&column.name))));
         let mut counts: BTreeMap<(String, String), u64> = BTreeMap::new();
@@ -121,21 +176,19 @@ impl Table {
             let mut values = row.columns().map(|(_, value)| value);
             let hash = values.next().unwrap_or_default().to_owned();
             let parts = key.iter().zip(values);
-            let parts: Vec<String> = parts.map(|(it, value)| format!("{}={value}", identifier(&it.name))).collect();
+            let parts: Vec<String> = parts
+                .map(|(it, value)| format!("{}={value}", identifier(&it.name)))
+                .collect();
             *counts.entry((hash, parts.join(" AND "))).or_default() += 1;
         }
         let entry = |((hash, place), count): ((String, String), u64)| (format!("{count} {hash} {place}"), place);
         Ok(counts.into_iter().map(entry).collect())
     }
 
-    fn key_columns(&self) -> Vec<&Column> {
-        self.key.iter().map(|at| &self.columns[*at]).collect()
-    }
-
     /// Each column is hashed alone: joined values would mix collations, and could exceed `max_allowed_packet`.
     fn row_hash(&self) -> String {
         let mut hashes = Vec::new();
-        for column in &self.columns {
+        for column in &self.table.columns {
             let name = identifier(&column.name);
             let value = if column.is(&["float", "double"]) {
                 format!("{name}+0e0")
@@ -153,15 +206,19 @@ impl Table {
         let mut conditions = vec!["TRUE".to_owned()];
         conditions.extend(chunk.after.iter().map(|bound| self.compared(bound, ">", ">")));
         conditions.extend(chunk.through.iter().map(|bound| self.compared(bound, "<", "<=")));
-        format!("FROM {} WHERE {}", self.quoted(), conditions.join(" AND "))
+        format!("FROM {} WHERE {}", self.table.quoted(), conditions.join(" AND "))
     }
 
     /// `(a, b) > (x, y)` as `a > x OR a = x AND b > y`, for which every server uses the index.
     fn compared(&self, bound: &Bound, operator: &str, last_operator: &str) -> String {
         let (mut alternatives, mut equal) = (Vec::new(), String::new());
-        for (position, (column, value)) in self.key_columns().iter().zip(bound).enumerate() {
+        for (position, (column, value)) in self.key.iter().zip(bound).enumerate() {
             let name = identifier(&column.name);
-            let operator = if position + 1 == bound.len() { last_operator } else { operator };
+            let operator = if position + 1 == bound.len() {
+                last_operator
+            } else {
+                operator
+            };
             alternatives.push(format!("{equal}{name} {operator} {value}"));
             equal += &format!("{name} = {value} AND ");
         }
