@@ -1,6 +1,7 @@
 //! Finding the database and its nodes in a configuration.
 
 use super::*;
+use crate::cluster::status::Instance;
 
 #[test]
 fn a_single_server_is_the_primary_of_the_only_node_that_counts() {
@@ -32,5 +33,5 @@ fn a_single_server_is_the_primary_of_the_only_node_that_counts() {
 #[test]
 fn a_cluster_without_a_database_is_pointed_to_setup() {
     let error = database(&Configuration::parse("<cib/>", "").unwrap(), None).unwrap_err();
-    assert!(error.to_string().contains("run `baton setup`"), "{error}");
+    assert!(error.to_string().contains("Run `baton setup`"), "{error}");
 }

@@ -6,9 +6,9 @@ use super::problems::{Problem, ProblemKind, cure_command};
 use super::server_problems::{inaccessible, inspection, not_managed};
 use super::service::{self, Service, is_up};
 use super::summary::{self, Assessment, Role, Row, Summary};
-use crate::code::Code;
 use crate::cluster::configuration::discarded_attribute;
 use crate::cluster::status::Status;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Condition, Member, Overview};
 use crate::mysql::dual_primary::published_rows;
@@ -98,7 +98,9 @@ fn predict(context: &ClusterContext, overview: &Overview, service: Service, writ
 fn headline(context: &ClusterContext, overview: &Overview, service: Service, writable: &[&Member]) -> String {
     let Some(first) = writable.first() else {
         return match service {
-            Service::NoPrimary if context.cluster.is_ok() => "Neither node is writable: writes are unavailable.".to_owned(),
+            Service::NoPrimary if context.cluster.is_ok() => {
+                "Neither node is writable: writes are unavailable.".to_owned()
+            }
             _ => service::headline(context, overview, service, ""),
         };
     };

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::hooks;
 use super::service::{Service, is_up};
-use crate::code::Code;
 use crate::cluster::configuration::Resource;
+use crate::code::Code;
 use crate::context::{ClusterContext, PROMOTED, is_address};
 use crate::mysql::admin::overview::{Access, FailedAction, Member, Overview, Takeover};
 
@@ -58,9 +58,11 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
         let (obstacle, is_reported) = match (&takeover, serving) {
             // The agent's reason would advise starting that primary, or giving it up.
             (Takeover::Refused(reason), Some(primary)) if reason.code() == Code::NotProven => {
-                let text = match member.replicates() {
-                    true => format!("it is still catching up with {primary}, which needs no action"),
-                    false => format!("only {primary} is known to have every commit"),
+                let is_behind = !member.acknowledges || member.backlog.is_some();
+                let text = if member.replicates() && is_behind && member.notices.full_disk.is_none() {
+                    format!("it is still catching up with {primary}, which needs no action")
+                } else {
+                    format!("only {primary} is known to have every commit")
                 };
                 (Some(text), false)
             }
@@ -107,7 +109,10 @@ fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
     } else if is_banned(context, node) {
         "a location constraint bans the primary from it"
     } else if let Some(address) = banned_dependents(context, node).into_iter().find(is_address) {
-        return Some(format!("the virtual IP {} is banned from it, so clients could not reach it", address.id));
+        return Some(format!(
+            "the virtual IP {} is banned from it, so clients could not reach it",
+            address.id
+        ));
     } else if let Some(veto) = member
         .notices
         .veto()
@@ -173,7 +178,9 @@ pub(super) fn predict(
             return without_successor(Outcome::Unknown, reason);
         }
         let reason = match (candidates.first(), primary) {
-            (Some(it), Some(_)) if it.is_reported => format!("{} cannot be promoted until its problem is fixed", it.node),
+            (Some(it), Some(_)) if it.is_reported => {
+                format!("{} cannot be promoted until its problem is fixed", it.node)
+            }
             (Some(it), _) => format!(
                 "{} cannot be promoted: {}",
                 it.node,

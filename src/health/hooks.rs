@@ -50,7 +50,11 @@ pub(super) fn notices(context: &ClusterContext, member: &Member) -> Vec<Problem>
             Hook::PostPromote if member.is_writable() => ProblemKind::Hook,
             _ => ProblemKind::Other,
         };
-        found.push(Problem::on(node, text, Some(next)).coded(Code::HookFailed).of_kind(kind));
+        found.push(
+            Problem::on(node, text, Some(next))
+                .coded(Code::HookFailed)
+                .of_kind(kind),
+        );
     }
     found
 }

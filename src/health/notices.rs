@@ -20,8 +20,8 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         }
         if let Some(DiskUsage { directory, percent }) = &member.notices.full_disk {
             let text = format!(
-                "the file system of {directory} is {percent}% full, and commits will stop when it is full: free up space, for \
-                 example with PURGE BINARY LOGS. To see what uses it:"
+                "the file system of {directory} is {percent}% full, and commits or failovers will stop when it is full: free up \
+                 space. For binary logs, use PURGE BINARY LOGS. To see what uses it:"
             );
             let directory = shlex::try_quote(directory).unwrap_or_default();
             let next = format!("du --all --human-readable --threshold=100M {directory}");
@@ -29,7 +29,9 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         }
         if member.is_writable() {
             for text in [stopped_events(&member.notices), unrecorded_events(&member.notices)] {
-                found.extend(text.map(|text| Problem::on(&member.node, text, Some("baton doctor".to_owned())).coded(Code::EventsStopped)));
+                found.extend(text.map(|text| {
+                    Problem::on(&member.node, text, Some("baton doctor".to_owned())).coded(Code::EventsStopped)
+                }));
             }
         }
     }

@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::service::Service;
 use super::{comparison, dual_primary, server_problems};
-use crate::cluster::topology::Topology;
 use crate::cluster::configuration::Resource;
 use crate::cluster::status::{FenceResult, Node, Status};
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Cure, Overview};

@@ -1,9 +1,9 @@
 //! The reader virtual IPs: addresses that a location rule places by the agent's reader attribute.
 
 use super::problems::Problem;
-use crate::code::Code;
 use crate::cluster::configuration::Resource;
 use crate::cluster::readers::attribute;
+use crate::code::Code;
 use crate::context::{ClusterContext, is_address};
 
 pub(crate) fn addresses(context: &ClusterContext) -> Vec<Resource> {

@@ -2,8 +2,8 @@
 
 use super::problems::{Problem, ProblemKind, cure_command};
 use super::service::Service;
-use crate::code::Code;
 use crate::cluster::status::Status;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Condition, Cure, FailedAction, Member, Overview};
 use crate::mysql::admin::provision::ADMIN_PASSWORD_FILE;
@@ -89,7 +89,11 @@ pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Me
             let text = format!("the server failed to start: {}", reason.trim_end_matches('.'));
             match failure.and_then(|failure| failure.cure) {
                 Some(cure) => (Code::StartFailed, text, cure_command(cure, node)),
-                None => (Code::StartFailed, text + ". Fix the cause, then let Pacemaker try again:", cleanup),
+                None => (
+                    Code::StartFailed,
+                    text + ". Fix the cause, then let Pacemaker try again:",
+                    cleanup,
+                ),
             }
         }
         // After a clean-up, Pacemaker lists a running server as stopped until it has probed it. A stop deletes the score.
@@ -101,12 +105,12 @@ pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Me
         ),
         _ if status.maintenance || status.node(node)?.maintenance => return None,
         (Some(instance), _) if instance.blocked => (
- Code::StopFailed,
+            Code::StopFailed,
             "the server failed to stop, and Pacemaker has blocked it. Stop it manually, then:".to_owned(),
             cleanup,
         ),
         (Some(instance), _) if !instance.managed => (
- Code::Unmanaged,
+            Code::Unmanaged,
             "Pacemaker does not manage the server (is-managed=false)".to_owned(),
             format!("crm_resource --resource {id} --meta --delete-parameter is-managed"),
         ),
@@ -177,7 +181,10 @@ fn failing_connection(overview: &Overview, member: &Member) -> Option<Problem> {
         1040 => (Code::TooManyConnections, "which has no free connection"),
         // CR_SSL_CONNECTION_ERROR.
         2026 => (Code::TlsFailed, "because TLS fails"),
-        _ => (Code::SourceUnreachable, "which the network or a firewall keeps it from reaching"),
+        _ => (
+            Code::SourceUnreachable,
+            "which the network or a firewall keeps it from reaching",
+        ),
     };
     let text = format!(
         "the replica cannot connect to {source}, {cause}: error {}: {}. To test the connection, run on {node}:",

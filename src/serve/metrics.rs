@@ -53,7 +53,7 @@ pub(super) fn render(snapshot: &Snapshot) -> String {
     );
     metrics.cluster(snapshot);
     if let Some(row) = snapshot.status.row(&snapshot.node) {
-        metrics.node(&snapshot.status, row);
+        metrics.node(row);
     }
     metrics.promotions(snapshot);
     metrics.text
@@ -94,7 +94,11 @@ impl Metrics {
             acknowledging,
         );
         if let Some(at) = status.verified_at.as_deref().and_then(clock::unix_seconds_of) {
-            self.single("verified_timestamp_seconds", "When the rows of all nodes were last compared.", at);
+            self.single(
+                "verified_timestamp_seconds",
+                "When the rows of all nodes were last compared.",
+                at,
+            );
         }
         let counts = KINDS.map(|kind| (name(&kind), status.alarming().filter(|it| it.kind == kind).count()));
         self.labelled("problems", "Current problems of the cluster.", "kind", counts);
@@ -102,7 +106,12 @@ impl Metrics {
         for problem in status.problems.iter().chain(&status.notices) {
             *codes.entry(problem.code.to_string()).or_default() += 1;
         }
-        self.labelled("problems_by_code", "Current problems and notices of the cluster.", "code", codes);
+        self.labelled(
+            "problems_by_code",
+            "Current problems and notices of the cluster.",
+            "code",
+            codes,
+        );
     }
 
     fn node(&mut self, row: &Row) {

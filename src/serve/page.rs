@@ -77,13 +77,14 @@ fn document(title: &str, content: &str) -> String {
 <p id="disconnected" role="alert" hidden></p>
 <main>
 {content}</main>
-<footer>baton {} · <a href="cluster">JSON</a> · <a href="metrics">metrics</a></footer>
+<footer>baton {} · times in {} · <a href="cluster">JSON</a> · <a href="metrics">metrics</a></footer>
 <script>{SCRIPT}</script>
 </body>
 </html>
 "#,
         escape(title),
-        env!("CARGO_PKG_VERSION")
+        env!("CARGO_PKG_VERSION"),
+        clock::zone()
     )
 }
 
@@ -124,10 +125,7 @@ fn topology(status: &Summary) -> String {
     };
     let mut replicas = String::new();
     for row in others {
-        let (class, link) = match (
-            row.works() && row.replicating,
-            row.acknowledges,
-        ) {
+        let (class, link) = match (row.works() && row.replicating, row.acknowledges) {
             (true, true) => ("semi-sync", "semi-sync"),
             (true, false) => ("async", "asynchronous"),
             (false, _) => ("broken", "not replicating"),

@@ -39,6 +39,13 @@ pub(crate) fn local(stamp: &str) -> String {
     at.format(format).unwrap_or_default()
 }
 
+/// The time zone of [`local`] now: `UTC+01:00`.
+pub(crate) fn zone() -> String {
+    let offset = UtcOffset::current_local_offset().unwrap_or(UtcOffset::UTC);
+    let format = format_description!("UTC[offset_hour sign:mandatory]:[offset_minute]");
+    offset.format(format).unwrap_or_default()
+}
+
 /// Milliseconds since 1970, to compare with another machine's.
 pub(crate) fn unix_millis() -> i128 {
     OffsetDateTime::now_utc().unix_timestamp_nanos() / 1_000_000

@@ -2,9 +2,9 @@
 
 use super::Seen;
 use super::finding::Finding;
+use crate::cluster::configuration::{Constraint, Resource, writable_attribute};
 use crate::cluster::topology::Topology;
 use crate::code::Code;
-use crate::cluster::configuration::{Constraint, Resource, writable_attribute};
 use crate::context::{ClusterContext, is_address};
 
 pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
@@ -21,7 +21,8 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
             "virtual IP {ip} ({id}) is not colocated with the primary: clients may reach a replica, or no server at \
              all"
         );
-        Finding::critical(Code::VipPlacement, text).next(super::finding::typed(&create(&placement(&context.resource, &address))))
+        Finding::critical(Code::VipPlacement, text)
+            .next(super::finding::typed(&create(&placement(&context.resource, &address))))
     });
     // Without promotions, the location rule keeps an address from starting early.
     let ordered = following.iter().filter(|_| context.topology().has_switchover());

@@ -1,11 +1,11 @@
 //! Server certificates that replicas do not verify, or that expire soon.
 
 use super::finding::Finding;
-use crate::code::Code;
 use crate::cluster::configuration::Resource;
+use crate::code::Code;
 use crate::mysql::admin::inspect::Examination;
-use crate::ocf::env::is_true;
 use crate::mysql::admin::provision::CA_FILE;
+use crate::ocf::env::is_true;
 
 const DAY: i64 = 24 * 60 * 60;
 const WARNING_DAYS: i64 = 60;

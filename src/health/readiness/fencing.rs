@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Seen;
-use super::{fence_test, fencing_levels};
 use super::finding::Finding;
-use crate::code::Code;
+use super::{fence_test, fencing_levels};
 use crate::cluster::configuration::Resource;
 use crate::cluster::fencing::{WATCHDOG_AGENT, connectivity_check};
 use crate::cluster::xml::Element;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
@@ -139,7 +139,9 @@ fn stopped(context: &ClusterContext, device: &str) -> Option<Finding> {
     let runs = status.of(device).any(|instance| !instance.nodes.is_empty());
     let text =
         format!("fencing device {device} is not running, so it is not monitored and a failure would go unnoticed");
-    (!runs).then(|| Finding::critical(Code::FenceDeviceStopped, text).next(format!("crm_resource --why --resource {device}")))
+    (!runs).then(|| {
+        Finding::critical(Code::FenceDeviceStopped, text).next(format!("crm_resource --why --resource {device}"))
+    })
 }
 
 fn target(fencing: &Fencing, node: &str, devices: &[String]) -> Option<Finding> {
@@ -170,5 +172,6 @@ fn unproven(context: &ClusterContext, fencing: &Fencing, device: &str) -> Option
          (this reboots {target}):"
     );
     let is_tested = fencing.has_proven(device) || fence_test::is_remembered(context, device);
-    (!is_tested).then(|| Finding::degraded(Code::FencingUntested, text).next(format!("stonith_admin --reboot {target}")))
+    (!is_tested)
+        .then(|| Finding::degraded(Code::FencingUntested, text).next(format!("stonith_admin --reboot {target}")))
 }

@@ -2,9 +2,9 @@
 
 use super::Seen;
 use super::finding::Finding;
-use crate::code::Code;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::fencing;
+use crate::code::Code;
 use crate::health::problems::Problem;
 use crate::sys::ping;
 

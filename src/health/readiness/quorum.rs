@@ -5,10 +5,10 @@
 use super::Seen;
 use super::finding::Finding;
 use super::resource::set_meta;
-use crate::cluster::topology::Topology;
-use crate::code::Code;
 use crate::cluster::configuration::Resource;
+use crate::cluster::topology::Topology;
 use crate::cluster::votes::Votes;
+use crate::code::Code;
 use crate::context::ClusterContext;
 
 pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
@@ -32,11 +32,14 @@ fn arithmetic(votes: Votes) -> Option<Finding> {
                         for it. Remove `wait_for_all: 0` from /etc/corosync/corosync.conf on both nodes, then run:";
             Some(Finding::critical(Code::QuorumSettings, text).next("corosync-cfgtool -R"))
         }
-        (4.., _) if expected.is_multiple_of(2) => Some(Finding::degraded(Code::QuorumSettings, format!(
-            "{expected} votes tolerate no more failures than {}, and an even network split stops both halves: add a \
+        (4.., _) if expected.is_multiple_of(2) => Some(Finding::degraded(
+            Code::QuorumSettings,
+            format!(
+                "{expected} votes tolerate no more failures than {}, and an even network split stops both halves: add a \
              witness (a node that only votes), or remove one vote",
-            expected - 1
-        ))),
+                expected - 1
+            ),
+        )),
         _ => None,
     }
 }
@@ -71,5 +74,7 @@ fn split(context: &ClusterContext) -> Vec<Finding> {
 fn without_quorum(context: &ClusterContext) -> Option<Finding> {
     let text = "no-quorum-policy=ignore: a partition without quorum keeps running and fences the other nodes";
     let is_ignored = context.configuration.option("no-quorum-policy") == Some("ignore");
-    is_ignored.then(|| Finding::critical(Code::QuorumSettings, text).next("crm_attribute --name no-quorum-policy --update stop"))
+    is_ignored.then(|| {
+        Finding::critical(Code::QuorumSettings, text).next("crm_attribute --name no-quorum-policy --update stop")
+    })
 }

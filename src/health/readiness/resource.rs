@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::Seen;
 use super::finding::Finding;
 use crate::cluster::topology::Topology;
-use crate::code::Code;
 use crate::cluster::xml::Element;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::{AGENT, dual_primary};
 use crate::ocf::params::parse_time;
@@ -102,7 +102,9 @@ fn monitors(context: &ClusterContext) -> Option<Finding> {
     } else {
         "2s"
     };
-    (of_primary == of_replicas).then(|| Finding::critical(Code::OperationSettings, text).fix(&change(context, monitor, &[("interval", other)])))
+    (of_primary == of_replicas).then(|| {
+        Finding::critical(Code::OperationSettings, text).fix(&change(context, monitor, &[("interval", other)]))
+    })
 }
 
 /// Every operation that the agent's metadata advises a timeout for.

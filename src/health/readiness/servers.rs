@@ -130,7 +130,10 @@ fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
 /// Why the servers could not be asked at all.
 pub(super) fn unknown(overview: &crate::error::Result<Overview>) -> Option<Finding> {
     let error = overview.as_ref().err()?;
-    Some(Finding::critical(Code::InvalidParameter, format!("cannot query the servers: {error}")))
+    Some(Finding::critical(
+        Code::InvalidParameter,
+        format!("cannot query the servers: {error}"),
+    ))
 }
 
 #[cfg(test)]

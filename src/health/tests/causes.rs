@@ -38,7 +38,10 @@ fn a_failed_promotion_is_not_repeated_beside_its_cause() {
 #[test]
 fn a_replica_that_catches_up_needs_no_command() {
     let (context, mut overview) = cluster(PAIR);
-    overview.epoch.as_mut().unwrap().ackers.clear();
+    let epoch = overview.epoch.as_mut().unwrap();
+    epoch.required = 0;
+    epoch.ackers.clear();
+    overview.members[1].acknowledges = false;
     let summary = summarize(&context, &overview);
     assert_eq!(
         summary.summary[1],

@@ -18,6 +18,9 @@ const LEAST_FREE: u64 = 16 << 20;
 /// From this usage on, `baton status` and the alerts warn.
 const NEARLY_FULL_PERCENT: u64 = 90;
 
+/// Without room there, the agent and Pacemaker cannot record what a failover depends on.
+const CLUSTER_DIRECTORIES: [&str; 3] = ["/var/lib/baton", "/var/lib/pacemaker", "/run"];
+
 /// Errors of a statement that are the disk's fault: ER_DISK_FULL, ER_ERROR_ON_WRITE, ER_GET_ERRNO, ER_RECORD_FILE_FULL,
 /// ER_INNODB_READ_ONLY.
 const DISK_ERRORS: [u16; 5] = [1021, 1026, 1030, 1114, 1874];
@@ -40,7 +43,9 @@ pub(crate) fn nearly_full(config: &Config, binlog_base: &str) -> Option<DiskUsag
             percent: files::used_percent(directory).ok()?,
         })
     };
-    let all = directories(config, binlog_base).filter_map(usage);
+    let all = directories(config, binlog_base)
+        .chain(CLUSTER_DIRECTORIES.map(Path::new))
+        .filter_map(usage);
     let fullest = all.min_by_key(|usage| std::cmp::Reverse(usage.percent));
     fullest.filter(|usage| usage.percent >= NEARLY_FULL_PERCENT)
 }

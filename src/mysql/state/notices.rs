@@ -15,7 +15,7 @@ pub(crate) struct Notices {
     pub(crate) stopped_event_count: usize,
     /// The first few of them.
     pub(crate) stopped_events: Vec<StoppedEvent>,
-    /// The fullest of the server's file systems, if it is nearly full.
+    /// The fullest of the server's and the cluster's file systems, if it is nearly full.
     pub(crate) full_disk: Option<DiskUsage>,
     /// Why this primary cannot record the status of its events.
     pub(crate) events_error: Option<String>,
@@ -37,7 +37,6 @@ impl Notices {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DiskUsage {
-    /// The directory of the data or of the binary logs.
     pub(crate) directory: String,
     pub(crate) percent: u64,
 }

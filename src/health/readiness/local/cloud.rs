@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::Finding;
-use crate::code::Code;
 use crate::cloud::{self, Account};
 use crate::cluster::configuration::Resource;
+use crate::code::Code;
 use crate::context::{ClusterContext, is_address};
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;

@@ -45,12 +45,21 @@ pub(crate) fn check(context: &ClusterContext) -> Vec<Finding> {
         .collect();
     let addresses = context.configuration.resources().into_iter().filter(is_address);
     found.extend(addresses.filter_map(|address| elsewhere(ip(&address))));
-    let mut places = ["/var/lib/pacemaker", "/var/lib/baton", "/var/log", "/run"].map(PathBuf::from).to_vec();
+    let mut places = ["/var/lib/pacemaker", "/var/lib/baton", "/var/log", "/run"]
+        .map(PathBuf::from)
+        .to_vec();
     if let Some(host) = host.ok().filter(|_| has_server) {
-        found.extend(host.problems.into_iter().map(|text| Finding::critical(Code::CannotStart, text)));
+        found.extend(
+            host.problems
+                .into_iter()
+                .map(|text| Finding::critical(Code::CannotStart, text)),
+        );
         if let Some(warning) = host.silent_loss_warning {
             let text = format!("{warning}. The nodes may already differ: compare them first with `baton verify`");
-            found.push(Finding::degraded(Code::Filtered, text).next("grep -rnE 'binlog.(do|ignore)|skip.errors|exec.mode' /etc/mysql"));
+            found.push(
+                Finding::degraded(Code::Filtered, text)
+                    .next("grep -rnE 'binlog.(do|ignore)|skip.errors|exec.mode' /etc/mysql"),
+            );
         }
         found.extend(host.peers.iter().filter_map(|(node, name)| unlisted(node, name)));
         found.extend(host.hooks.iter().filter_map(|(hook, path)| unusable_hook(*hook, path)));
@@ -109,12 +118,15 @@ fn required_database_unit() -> Option<Finding> {
     if dependents.is_empty() || placeholder::is_loaded(&unit) {
         return None;
     }
-    Some(Finding::critical(Code::UnitSettings, format!(
-        "{} is required by {}, so systemd starts a second database server outside the cluster's control. Rerun `baton \
+    Some(Finding::critical(
+        Code::UnitSettings,
+        format!(
+            "{} is required by {}, so systemd starts a second database server outside the cluster's control. Rerun `baton \
          setup`, or install the placeholder unit as described in docs/systemd.md",
-        unit.get("Id"),
-        dependents.join(", ")
-    )))
+            unit.get("Id"),
+            dependents.join(", ")
+        ),
+    ))
 }
 
 fn elsewhere(ip: &str) -> Option<Finding> {
@@ -159,7 +171,7 @@ fn disks(places: &[PathBuf]) -> Vec<Finding> {
 
 fn room(place: &Path, free: u64, size: u64) -> Option<Finding> {
     let text = format!(
-        "the file system of {} has only {} MiB free of {}",
+        "the file system of {} has only {} MiB free of {} MiB",
         place.display(),
         free >> 20,
         size >> 20
