@@ -5,9 +5,9 @@ use std::time::Duration;
 
 pub(crate) use crate::cluster::addresses::is_address;
 pub(crate) use crate::cluster::configuration::PROMOTED;
-use crate::cluster::topology::Topology;
 use crate::cluster::configuration::{Configuration, DUAL_PRIMARY_AGENT, Resource, writable_attribute};
 use crate::cluster::status::{Failure, Node, Status};
+use crate::cluster::topology::Topology;
 use crate::cluster::{Tools, votes::Votes};
 use crate::error::{Error, Result};
 use crate::mysql::AGENT;

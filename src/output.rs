@@ -111,8 +111,16 @@ impl Ticker {
                     Err(RecvTimeoutError::Disconnected) => return,
                     Err(RecvTimeoutError::Timeout) => {
                         // A progress bar may be on this line.
-                        let clear = if std::io::stdout().is_terminal() { "\r\x1b[K" } else { "" };
-                        say(&format!("{clear}    {} s: {}", began.elapsed().as_secs(), printable(&activity)));
+                        let clear = if std::io::stdout().is_terminal() {
+                            "\r\x1b[K"
+                        } else {
+                            ""
+                        };
+                        say(&format!(
+                            "{clear}    {} s: {}",
+                            began.elapsed().as_secs(),
+                            printable(&activity)
+                        ));
                         // After two minutes, once a minute.
                         due = began.elapsed() + if due < 12 * INTERVAL { INTERVAL } else { 6 * INTERVAL };
                     }

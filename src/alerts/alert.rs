@@ -57,7 +57,7 @@ pub(crate) enum Event {
     Switchover,
     /// A problem has begun.
     Problem,
-    /// A problem has ended.
+    /// A problem has ended, or the cluster has recovered from a failover.
     Resolved,
     /// Sent by `baton alerts test`.
     Test,
@@ -100,8 +100,7 @@ impl Alert {
         let mut alert = self.clone();
         if now - self.timestamp >= LATE_SECONDS {
             let (raised, minutes) = (clock::stamp_of(self.timestamp), (now - self.timestamp) / 60);
-            alert.title += &format!(" (delayed by {minutes} min)");
-            let text = format!("This alert was raised at {raised}, and could not be delivered earlier. It may be outdated.");
+            let text = format!("This alert is {minutes} min late, and may be outdated: it was raised at {raised}.");
             alert.details.insert(0, text);
         }
         alert

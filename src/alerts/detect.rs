@@ -86,8 +86,12 @@ impl Detector {
                 _ => {}
             }
         }
-        if alerts.iter().any(|alert| alert.event == Event::Failover) {
-            expect_all_clear(ledger, snapshot.unix_seconds);
+        ledger.owes_all_clear |= alerts.iter().any(|alert| alert.event == Event::Failover);
+        let status = &snapshot.status;
+        if ledger.owes_all_clear && snapshot.is_complete && status.failover_safe && status.service == Service::Available
+        {
+            ledger.owes_all_clear = false;
+            alerts.push(all_clear(snapshot));
         }
         for (alert, number) in alerts
             .iter_mut()
@@ -100,18 +104,12 @@ impl Detector {
     }
 }
 
-/// A failover has used up the redundancy. The end of this problem announces that it is back.
-fn expect_all_clear(ledger: &mut Ledger, now: i64) {
-    let topic = Topic {
-        kind: ProblemKind::FailoverUnsafe,
-        node: None,
-    };
-    if !ledger.open.iter().any(|open| open.topic == topic) {
-        ledger.open.push(OpenProblem {
-            topic,
-            since: now,
-            codes: vec![Code::FailoverUnsafe],
-        });
+/// A failover has used up the redundancy, and now it is back.
+fn all_clear(snapshot: &Snapshot) -> Alert {
+    let title = "All clear: the cluster is ready for another failover".to_owned();
+    Alert {
+        details: vec![verdict(snapshot)],
+        ..alert(snapshot, Event::Resolved, title)
     }
 }
 
@@ -137,7 +135,7 @@ fn topics(status: &Summary) -> BTreeMap<Topic, Vec<&Problem>> {
     let of_cluster = |kind| Topic { kind, node: None };
     if status.service != Service::Available {
         topics.insert(of_cluster(ProblemKind::NoPrimary), status.problems.iter().collect());
-    } else if !status.failover_safe && status.problems.is_empty() {
+    } else if !status.failover_safe && status.problems.iter().all(|it| it.code == Code::DataDiffers) {
         topics.insert(of_cluster(ProblemKind::FailoverUnsafe), Vec::new());
     }
     topics
@@ -166,7 +164,10 @@ fn alert(snapshot: &Snapshot, event: Event, title: String) -> Alert {
 }
 
 fn verdict(snapshot: &Snapshot) -> String {
-    let (time, summary) = (clock::stamp_of(snapshot.unix_seconds), snapshot.status.summary.join(" "));
+    let (time, summary) = (
+        clock::stamp_of(snapshot.unix_seconds),
+        snapshot.status.summary.join(" "),
+    );
     shortened(&format!("At {time}: {summary}"))
 }
 
@@ -255,15 +256,11 @@ fn end(snapshot: &Snapshot, open: &OpenProblem, last_seen: i64) -> Alert {
         seconds @ ..7200 => format!("{} minutes", seconds / 60),
         seconds => format!("{} hours", seconds / 3600),
     };
-    let title = match open.topic.kind {
-        ProblemKind::FailoverUnsafe => "All clear: the cluster is ready for another failover".to_owned(),
-        _ => format!("Resolved: {}", open.title()),
-    };
     Alert {
         kind: Some(open.topic.kind),
         node: open.topic.node.clone(),
         codes: open.codes.clone(),
         details: vec![format!("The problem lasted about {lasted}."), verdict(snapshot)],
-        ..alert(snapshot, Event::Resolved, title)
+        ..alert(snapshot, Event::Resolved, format!("Resolved: {}", open.title()))
     }
 }

@@ -5,11 +5,13 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::alert::{Alert, Event};
+use super::config::AlertConfig;
 use super::detect::Detector;
 use super::ledger::{Ledger, Pending};
 use super::receiver::Receiver;
 use super::sender::is_sender;
 use super::{mail, webhook};
+use crate::format::released_tests::opens_whole;
 use crate::health::Health;
 use crate::health::snapshot::Snapshot;
 use crate::health::summary::Role;
@@ -125,7 +127,7 @@ fn each_promotion_is_announced_once_when_its_record_is_final() {
     assert!(node.observe(&now).is_empty());
     now.history.insert(0, promotion(4, "a switchover was asked for", true));
     now.recorded_epoch = 4;
-    let [lossy, planned] = &node.observe(&now)[..] else {
+    let [lossy, planned, _all_clear] = &node.observe(&now)[..] else {
         panic!()
     };
     assert_eq!((lossy.event, lossy.severity), (Event::Failover, Health::Critical));
@@ -133,6 +135,41 @@ fn each_promotion_is_announced_once_when_its_record_is_final() {
     assert!(lossy.details[0].contains("Cause: n2 was lost or shut down. Duration: writes paused for 11.3 s"));
     assert_eq!(planned.title, "Switchover from n2 to n1: nothing was lost");
     assert!(node.observe(&now).is_empty());
+}
+
+#[test]
+fn a_failover_is_followed_by_one_all_clear() {
+    let (mut node, mut failed_over) = (Node::default(), snapshot("n1", 3, BROKEN));
+    node.during(0..3, &[]);
+    failed_over.history = vec![Promotion {
+        epoch: 1,
+        at: String::new(),
+        from: Some("n2".to_owned()),
+        to: "n1".to_owned(),
+        cause: "n2 was lost".to_owned(),
+        proven: true,
+        phases: Vec::new(),
+        before_phases_ms: 0,
+    }];
+    failed_over.recorded_epoch = 1;
+    assert_eq!(node.observe(&failed_over)[0].event, Event::Failover);
+    assert_eq!(node.during(6..18, BROKEN), [""; 0]);
+    assert_eq!(
+        node.during(18..200, &[]),
+        ["All clear: the cluster is ready for another failover"]
+    );
+}
+
+#[test]
+fn a_late_alert_gives_its_time() {
+    let alert = broken_replica_alert();
+    assert_eq!(alert.codes, [crate::code::Code::ApplierFailed]);
+    assert_eq!(alert.sent_at(alert.timestamp + 59), alert);
+    let late = alert.sent_at(alert.timestamp + 33 * 60);
+    assert!(
+        late.details[0].contains("33 min late") && late.details[0].contains("1970-01-01T"),
+        "{late:?}"
+    );
 }
 
 #[test]
@@ -252,4 +289,15 @@ fn receivers_are_read_as_people_type_them_and_shown_without_secrets() {
         "program /opt/my page"
     );
     assert!(Receiver::program("page.sh").is_err());
+}
+
+#[test]
+fn the_alerts_and_snapshots_of_08f3bee_open_whole() {
+    assert_eq!(opens_whole::<AlertConfig>("08f3bee-single/alerts").receivers.len(), 1);
+    for mode in ["single", "dual"] {
+        let ledger: Ledger = opens_whole(&format!("08f3bee-{mode}/ledger"));
+        assert!(!ledger.open.is_empty() && !ledger.outbox.is_empty());
+        let snapshot: Snapshot = opens_whole(&format!("08f3bee-{mode}/snapshot"));
+        assert_eq!(snapshot.status.state, Health::Degraded);
+    }
 }

@@ -2,11 +2,11 @@
 
 use serde::Serialize;
 
-use crate::alerts::ledger::OpenProblem;
-use crate::code::Code;
 use crate::alerts::alert::{Alert, Event};
 use crate::alerts::config::{AlertConfig, AlertOptions};
+use crate::alerts::ledger::OpenProblem;
 use crate::alerts::store::Store;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -56,9 +56,15 @@ pub(super) struct Report {
     problems: Vec<Problem>,
 }
 
-pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, command: Option<&Command>, json: bool) -> Result<Health> {
+pub(super) fn run(
+    context: impl Fn() -> Result<ClusterContext>,
+    command: Option<&Command>,
+    json: bool,
+) -> Result<Health> {
     match command {
-        Some(_) if json => Err(Error::State("--json works only for `baton alerts` without a subcommand".to_owned())),
+        Some(_) if json => Err(Error::State(
+            "--json works only for `baton alerts` without a subcommand".to_owned(),
+        )),
         Some(Command::Set { options, consent }) => {
             let missing = || {
                 Error::State(format!(
@@ -140,14 +146,18 @@ fn report(context: &ClusterContext) -> Result<Report> {
                 oldest.title, ledger.sender
             );
             let next = format!("journalctl --unit {OBSERVER} --lines 20");
-            report.problems.push(Problem::everywhere(text, Some(next)).coded(Code::AlertsNotSent));
+            report
+                .problems
+                .push(Problem::everywhere(text, Some(next)).coded(Code::AlertsNotSent));
         }
     }
     for node in context.nodes() {
         if context.is_ready(&node) && !published.contains_key(&node) {
             let text = "cannot send alerts: its observer is not running, or it lacks this configuration. Run there:";
             let next = format!("systemctl status {OBSERVER}");
-            report.problems.push(Problem::on(&node, text, Some(next)).coded(Code::AlertsNotSent));
+            report
+                .problems
+                .push(Problem::on(&node, text, Some(next)).coded(Code::AlertsNotSent));
         }
     }
     report.delay_seconds = Some(config.delay().as_secs());
@@ -161,13 +171,17 @@ fn report(context: &ClusterContext) -> Result<Report> {
 
 fn print(report: &Report) {
     if let Some(delay) = report.delay_seconds {
-        output::say(&format!("Failovers, and problems that last {delay} s, are reported to:"));
+        output::say(&format!(
+            "Failovers, and problems that last {delay} s, are reported to:"
+        ));
     }
     for receiver in &report.receivers {
         output::say_wrapped("  ", receiver);
     }
     if let Some(sender) = &report.sender {
-        output::say(&format!("They are sent by {sender}; another node takes over if it fails."));
+        output::say(&format!(
+            "They are sent by {sender}; another node takes over if it fails."
+        ));
     }
     for title in &report.unresolved {
         output::say_wrapped("Unresolved: ", title);

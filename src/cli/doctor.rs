@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::Result;
-use crate::health::problems::Problem;
 use crate::health::Health;
+use crate::health::problems::Problem;
 use crate::health::readiness::finding::{self, Finding};
 use crate::health::readiness::{self, fencing::Fencing, local};
 use crate::output::shown;
@@ -69,7 +69,10 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
             diagnosis.findings.retain(is_needed);
         }
         apply_fixes(&context, &diagnosis);
-        diagnosis = look(&ClusterContext::find(Some(&context.resource.id), PATIENT)?, options.here);
+        diagnosis = look(
+            &ClusterContext::find(Some(&context.resource.id), PATIENT)?,
+            options.here,
+        );
     }
     if options.json {
         output::say(&shown(&diagnosis)?);
@@ -113,7 +116,12 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
 
 /// Each command, with the node that runs it.
 fn fixes<'a>(own_name: &'a str, diagnosis: &'a Diagnosis) -> Vec<(&'a str, &'a Vec<String>)> {
-    let fix = |finding: &'a Finding| Some((finding.trouble.node.as_deref().unwrap_or(own_name), finding.fix.as_ref()?));
+    let fix = |finding: &'a Finding| {
+        Some((
+            finding.trouble.node.as_deref().unwrap_or(own_name),
+            finding.fix.as_ref()?,
+        ))
+    };
     diagnosis.findings.iter().filter_map(fix).collect()
 }
 

@@ -66,7 +66,11 @@ fn explain(overview: &Overview, summary: &Summary, row: &Row) -> Explanation {
     let mut sentences = vec![describe(row)];
     let mut next = Vec::new();
     for problem in summary.problems_of(node) {
-        sentences.push(format!("Problem ({}): {}", problem.code, with_full_stop(&problem.problem)));
+        sentences.push(format!(
+            "Problem ({}): {}",
+            problem.code,
+            with_full_stop(&problem.problem)
+        ));
         sentences.extend(problem.rows.iter().cloned());
         next.extend(
             problem

@@ -1,12 +1,12 @@
 //! `baton history [N]`: the last failovers and switchovers, from any node, also months later.
 
 use crate::cluster::topology::Topology;
-use crate::mysql::dual_primary::incidents;
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::problems::unreadable_state;
 use crate::health::promotions;
+use crate::mysql::dual_primary::incidents;
 use crate::mysql::history::{self, Promotion};
 use crate::output::shown;
 use crate::output::{self, Colour};
@@ -20,7 +20,11 @@ pub(super) fn run(context: &ClusterContext, count: usize, json: bool) -> Result<
 }
 
 fn list_incidents(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {
-    let mut incidents = incidents::all(&context.configuration, context.cluster.as_ref().ok(), &context.resource.id);
+    let mut incidents = incidents::all(
+        &context.configuration,
+        context.cluster.as_ref().ok(),
+        &context.resource.id,
+    );
     incidents.reverse();
     incidents.truncate(count);
     if json {

@@ -232,7 +232,14 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
         Ok(arguments) => run(&arguments).unwrap_or_else(|error| {
             let text = output::printable(&redact(error.to_string()));
             eprintln!("baton: {text}");
-            fail(if context::has_changed() { Health::Critical } else { Health::Unknown }, &text)
+            fail(
+                if context::has_changed() {
+                    Health::Critical
+                } else {
+                    Health::Unknown
+                },
+                &text,
+            )
         }),
         Err(error) if error.use_stderr() => {
             let text = redact(with_public_suggestions(error).to_string());
@@ -313,7 +320,9 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Timing { profile, consent } => setup::change_timing(&mut context()?, *profile, consent.yes),
         Command::Tune => tune::run(&context()?),
         Command::Repair { node, keep, consent } => match (context()?, node) {
-            (context, Some(node)) if context.topology() != Topology::DualPrimary => repair::run(&context, node, consent.yes),
+            (context, Some(node)) if context.topology() != Topology::DualPrimary => {
+                repair::run(&context, node, consent.yes)
+            }
             (context, _) => conflict::run(&context, keep.as_deref(), consent.yes),
         },
         Command::ResolveConflicts => conflict::serve(&context()?),

@@ -219,7 +219,11 @@ impl Configuration {
 
     /// The attributes of a node that vanish when it leaves the cluster, for example promotion scores.
     pub(crate) fn transient(&self, node: &str, name: &str) -> Option<&str> {
-        let attributes = self.node_state(node)?.child("transient_attributes")?.all("nvpair").into_iter();
+        let attributes = self
+            .node_state(node)?
+            .child("transient_attributes")?
+            .all("nvpair")
+            .into_iter();
         attributes
             .into_iter()
             .find(|pair| pair.text("name") == name)?

@@ -18,7 +18,11 @@ impl Configuration {
     pub(crate) fn last_failures(&self, resource: &str) -> Vec<FailedAction> {
         let mut found = Vec::new();
         for node in self.nodes() {
-            for action in self.node_state(&node).map(|it| it.all("lrm_rsc_op")).unwrap_or_default() {
+            for action in self
+                .node_state(&node)
+                .map(|it| it.all("lrm_rsc_op"))
+                .unwrap_or_default()
+            {
                 let is_probe = action.text("operation") == "monitor" && action.text("interval") == "0";
                 if action.text("id") != format!("{resource}_last_failure_0") || is_probe {
                     continue;
@@ -48,7 +52,9 @@ impl Configuration {
                     && database.is_called(constraint.text("with-rsc"))
                     && PROMOTED.contains(&constraint.text("with-rsc-role"))
                     && constraint.text("score").trim_start_matches('+') == "INFINITY"
-                    && constraint.get("influence").map_or(is_critical, |value| value != "false")
+                    && constraint
+                        .get("influence")
+                        .map_or(is_critical, |value| value != "false")
             })
         });
         resources
@@ -70,7 +76,11 @@ impl Configuration {
     fn fail_count(&self, resource: &str, node: &str) -> u64 {
         let prefix = format!("fail-count-{resource}#");
         let mut count = 0;
-        for pair in self.node_state(node).map(|state| state.all("nvpair")).unwrap_or_default() {
+        for pair in self
+            .node_state(node)
+            .map(|state| state.all("nvpair"))
+            .unwrap_or_default()
+        {
             if pair.text("name").starts_with(&prefix) {
                 count += number(pair.text("value"));
             }

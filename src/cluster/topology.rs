@@ -29,7 +29,10 @@ impl Resource {
     pub(crate) fn topology(&self) -> Topology {
         if self.agent == DUAL_PRIMARY_AGENT {
             Topology::DualPrimary
-        } else if self.context("", Duration::ZERO, &[]).is_ok_and(|context| context.promotable) {
+        } else if self
+            .context("", Duration::ZERO, &[])
+            .is_ok_and(|context| context.promotable)
+        {
             Topology::SinglePrimary
         } else {
             Topology::Standalone

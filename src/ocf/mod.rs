@@ -123,7 +123,10 @@ impl Outcome {
 
     /// An expected code that needs no explanation, such as "not running" of a probe.
     pub(crate) fn plain(code: OcfCode) -> Outcome {
-        Outcome { code, ..Outcome::SUCCESS }
+        Outcome {
+            code,
+            ..Outcome::SUCCESS
+        }
     }
 }
 

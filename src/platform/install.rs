@@ -22,8 +22,16 @@ pub(crate) const LINKS: [&str; 4] = [
 pub(crate) const HANDOVER_FILE: &str = "/usr/lib/systemd/system/baton-handover.service";
 /// The files that belong to this binary: path, mode and text.
 const PROGRAM_FILES: [(&str, u32, &str); 7] = [
-    ("/usr/lib/systemd/system/baton-verify.service", 0o644, include_str!("../../packaging/baton-verify.service")),
-    ("/usr/lib/systemd/system/baton-verify.timer", 0o644, include_str!("../../packaging/baton-verify.timer")),
+    (
+        "/usr/lib/systemd/system/baton-verify.service",
+        0o644,
+        include_str!("../../packaging/baton-verify.service"),
+    ),
+    (
+        "/usr/lib/systemd/system/baton-verify.timer",
+        0o644,
+        include_str!("../../packaging/baton-verify.timer"),
+    ),
     (
         "/usr/lib/systemd/system/baton-observer.service",
         0o644,

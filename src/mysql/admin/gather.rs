@@ -5,9 +5,9 @@ use std::net::UdpSocket;
 use std::time::{Duration, Instant};
 
 use super::overview::{Access, Member, Overview};
+use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::topology::Topology;
 use crate::code::Code;
-use crate::cluster::configuration::{Configuration, Resource};
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::Host;
 use crate::mysql::config::{self, Config};

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::options;
 use super::overview::{Condition, Hook, Member, Overview};
+use crate::cluster::configuration::Resource;
 use crate::cluster::topology::Topology;
 use crate::code::Code;
-use crate::cluster::configuration::Resource;
 use crate::error::Result;
 use crate::mysql::agent::actions::validate;
 use crate::mysql::config;
@@ -116,7 +116,12 @@ impl Overview {
     pub(crate) fn weaknesses(&self) -> Vec<(&str, Condition)> {
         let mut found = Vec::new();
         for member in &self.members {
-            if let Some(reason) = member.server.as_ref().ok().and_then(|it| it.weakness(self.config.policy)) {
+            if let Some(reason) = member
+                .server
+                .as_ref()
+                .ok()
+                .and_then(|it| it.weakness(self.config.policy))
+            {
                 found.push((member.node.as_str(), reason.condition()));
             }
         }

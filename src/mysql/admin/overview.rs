@@ -13,8 +13,7 @@ use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
 use crate::mysql::state::{AckerStatus, Epoch, Link, RelayLog, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
-    ActionFailure, Backlog, Condition, Cure, DiskUsage, FailedAction, Hook, HookFailure,
-    LongTransaction, Notices,
+    ActionFailure, Backlog, Condition, Cure, DiskUsage, FailedAction, Hook, HookFailure, LongTransaction, Notices,
 };
 
 pub(crate) struct Overview {

@@ -141,10 +141,16 @@ mod tests {
         let unconnected = |kind| DriverError::CouldNotConnect(Some((String::new(), "(os error 1)".to_owned(), kind)));
         let certificate = |defect| std::io::Error::other(rustls::Error::InvalidCertificate(defect));
         for (error, words) in [
-            (unconnected(ErrorKind::ConnectionRefused).into(), "no server is listening"),
+            (
+                unconnected(ErrorKind::ConnectionRefused).into(),
+                "no server is listening",
+            ),
             (unconnected(ErrorKind::HostUnreachable).into(), "no route to the host"),
             (DriverError::ConnectTimeout.into(), "a firewall drops the packets"),
-            (std::io::Error::from(ErrorKind::BrokenPipe).into(), "connection was closed"),
+            (
+                std::io::Error::from(ErrorKind::BrokenPipe).into(),
+                "connection was closed",
+            ),
             (certificate(Certificate::Expired).into(), "certificate has expired"),
             (certificate(Certificate::UnknownIssuer).into(), "in replication_ssl_ca"),
         ] {

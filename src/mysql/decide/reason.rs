@@ -275,7 +275,9 @@ impl Reason {
             Reason::Mistake(_) => Code::InvalidParameter,
             Reason::NotAnswering(_) => Code::ServerHung,
             Reason::AgentRefused(_) => Code::AdminRefused,
-            Reason::WritableReplica | Reason::HasSuccessor { .. } | Reason::AdministratorsMayWrite => Code::WritableReplica,
+            Reason::WritableReplica | Reason::HasSuccessor { .. } | Reason::AdministratorsMayWrite => {
+                Code::WritableReplica
+            }
             Reason::ReadOnlyPrimary => Code::ReadOnlyPrimary,
             Reason::DiskStuck(_) => Code::DiskStuck,
             Reason::DiskFull(_) => Code::DiskFull,
@@ -299,7 +301,9 @@ impl Reason {
             Reason::Skipped(_) => Code::SkippedTransactions,
             Reason::CannotFollow { .. } | Reason::NotConnected { .. } => Code::CannotFollow,
             Reason::WrittenOnReplica { .. } => Code::ErrantTransactions,
-            Reason::AheadOfPrimary { .. } | Reason::ReceivedBeyondPrimary { .. } | Reason::Diverged { .. } => Code::Diverged,
+            Reason::AheadOfPrimary { .. } | Reason::ReceivedBeyondPrimary { .. } | Reason::Diverged { .. } => {
+                Code::Diverged
+            }
             Reason::DamagedTables => Code::DamagedTables,
             Reason::LostOwnTransactions(_) | Reason::CannotFetchOwn(_) => Code::LostOwnTransactions,
             Reason::NoPosition(_) => Code::NoGtidPosition,
@@ -312,7 +316,9 @@ impl Reason {
             Reason::BetterSurvivor(_) => Code::BetterSurvivor,
             Reason::Vetoed(_) => Code::Vetoed,
             Reason::StillExecuting(_) => Code::ApplyingBacklog,
-            Reason::NotProven { .. } | Reason::OlderThanEpoch { .. } | Reason::AckerIncomplete { .. } => Code::NotProven,
+            Reason::NotProven { .. } | Reason::OlderThanEpoch { .. } | Reason::AckerIncomplete { .. } => {
+                Code::NotProven
+            }
             Reason::EpochReverted { .. } => Code::EpochReverted,
             Reason::EpochForgotten { .. } => Code::EpochMissing,
             Reason::SurvivorStuck { .. } => Code::SurvivorStuck,

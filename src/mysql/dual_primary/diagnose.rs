@@ -107,7 +107,11 @@ fn applier_problem(link: &Link, server: &Server, name: &str) -> Option<Condition
                 "this node cannot apply a transaction from {name}: error {}: {}",
                 error.code, error.text
             );
-            condition(Code::ApplierFailed, (!error.may_pass()).then_some(Cure::Rebuild), reason)
+            condition(
+                Code::ApplierFailed,
+                (!error.may_pass()).then_some(Cure::Rebuild),
+                reason,
+            )
         }
         None if link.receiver == Thread::Stopped => return None,
         None => Reason::ReplicationStopped.condition(),

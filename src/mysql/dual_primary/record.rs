@@ -110,3 +110,16 @@ pub(crate) fn accept_loss(resource: &Resource, own_name: &str) -> Result<()> {
     cluster.set_property(&losses_option(&resource.id), &losses.to_string())?;
     write(&resource.id, &config, losses)
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::format::released_tests::opens_whole;
+
+    #[test]
+    fn the_record_of_08f3bee_opens_whole() {
+        assert_eq!(
+            opens_whole::<super::Record>("08f3bee-dual/has-all-commits").accepted_losses,
+            0
+        );
+    }
+}

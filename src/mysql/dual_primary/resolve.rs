@@ -310,3 +310,13 @@ fn commit(connection: &mut Connection, statements: Vec<String>) -> Result<()> {
     let ended = connection.run(if done.is_ok() { "COMMIT" } else { "ROLLBACK" });
     done.and(ended)
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::format::released_tests::opens_whole;
+
+    #[test]
+    fn an_interrupted_repair_of_08f3bee_opens_whole() {
+        assert_eq!(opens_whole::<super::Journal>("08f3bee-dual/repair").rows.len(), 1);
+    }
+}

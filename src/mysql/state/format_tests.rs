@@ -5,6 +5,8 @@ use serde_json::{Value, json};
 
 use super::format::{self, Defect, StoredRecord, versioned};
 use super::{AckerStatus, Condition, Damage, Epoch, PositionReport, Record, Role};
+use crate::code::Code;
+use crate::format::released_tests::{extends, opens_whole};
 use crate::mysql::gtid::Position;
 use crate::mysql::history::Promotion;
 
@@ -30,16 +32,6 @@ fn record(build: &str, moment: &str, node: &str, cluster: Option<&Epoch>) -> Rec
     match format::record(text(build, &format!("{moment}-record-{node}")).as_bytes()).unwrap() {
         StoredRecord::Format1(old) => old.migrate(node, cluster),
         StoredRecord::Current(record) => *record,
-    }
-}
-
-/// `new` may only have additional fields.
-fn extends(new: &Value, old: &Value) -> bool {
-    match old.as_object() {
-        Some(fields) => fields
-            .iter()
-            .all(|(name, old)| new.get(name).is_some_and(|new| extends(new, old))),
-        None => new == old,
     }
 }
 
@@ -154,4 +146,17 @@ fn truncated_state_and_future_formats_are_unreadable() {
             "{other}"
         );
     }
+}
+
+#[test]
+fn the_state_of_08f3bee_opens_whole() {
+    let build = "08f3bee-single";
+    opens_whole::<Epoch>("08f3bee-single/epoch");
+    for node in ["n1", "n2"] {
+        opens_whole::<Record>(&format!("{build}/record-{node}"));
+    }
+    let history: Vec<Promotion> = format::list(&text(build, "history")).unwrap();
+    is_rewritten_whole(&history[1], &value(build, "history")[1]);
+    assert_eq!(opens_whole::<Condition>("08f3bee-single/condition").code, Code::Other);
+    assert_eq!(opens_whole::<Condition>("08f3bee-dual/condition").code, Code::Conflict);
 }

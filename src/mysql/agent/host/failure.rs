@@ -28,7 +28,12 @@ impl Host<'_> {
             }
             Err(error) => {
                 let needs_rebuild = matches!(error.cause(), Error::NeedsRebuild(_));
-                self.publish_failure(action, Code::Other, error.to_string(), needs_rebuild.then_some(Cure::Rebuild))
+                self.publish_failure(
+                    action,
+                    Code::Other,
+                    error.to_string(),
+                    needs_rebuild.then_some(Cure::Rebuild),
+                )
             }
         };
         if let Err(error) = noted {

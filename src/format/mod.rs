@@ -64,3 +64,6 @@ pub(crate) fn check_format(value: &Value) -> Result<(), Defect> {
         Some(_) | None => Ok(()),
     }
 }
+
+#[cfg(test)]
+pub(crate) mod released_tests;
