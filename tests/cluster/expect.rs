@@ -77,7 +77,12 @@ impl Run<'_> {
         let began = Instant::now();
         let mut found = None;
         let node = self.await_that(expect, || {
-            let mut candidates = self.fixture.lab.nodes().filter(|node| accepted(*node));
+            let lab = self.fixture.lab;
+            // Of two primaries, the one with the virtual IP counts.
+            let holder = lab.is_dual_primary().then(|| health::behind_address(lab)).transpose()?;
+            let mut candidates = lab
+                .nodes()
+                .filter(|node| accepted(*node) && holder.is_none_or(|it| it == *node));
             let writable = |node| Some((node, self.witness.writable(node).filter(|since| *since > began)?));
             found = found.or(candidates.find_map(writable));
             let (node, since) = found.ok_or("none is writable")?;

@@ -29,6 +29,8 @@ pub(crate) const FIRST_WRITE: &str = "first commit after the interruption";
 
 /// The lab has no DNS server, and every new connection would wait for one.
 const NO_DNS: &str = "printf '[mysqld]\\nskip_name_resolve\\n' >/etc/mysql/conf.d/lab.cnf";
+/// All that `baton doctor` may say about a new cluster: one finding, and advice about the lab's fencing.
+const EXPECTED_BY_DOCTOR: [&str; 2] = ["fencing-untested", "single-fence-device"];
 /// Scenarios use larger identities for rows of their own.
 const LAST_WRITER: &str = "SELECT COALESCE(MAX(writer), 0) FROM app.writes WHERE writer < 4000000000";
 
@@ -54,6 +56,21 @@ impl<'a> Fixture<'a> {
     pub(crate) fn set_up(screen: &'a Screen, lab: &'a Lab, timing: Timing) -> Result<Fixture<'a>> {
         screen.step("starting the servers");
         lab.start_servers(Image::Preinstalled)?;
+        let options = match timing {
+            Timing::Default => "",
+            Timing::Fast => "--timing fast",
+        };
+        let fixture = Fixture::set_up_with(screen, lab, options)?;
+        let findings = lab.shell(Node::FIRST, "baton doctor --json | grep '\"code\"'")?;
+        let mut codes = findings.lines().filter_map(|line| line.split('"').nth(3));
+        if codes.any(|code| !EXPECTED_BY_DOCTOR.contains(&code)) {
+            return Err(lab.shell(Node::FIRST, "baton doctor || true")?);
+        }
+        Ok(fixture)
+    }
+
+    /// The same on servers that are running, with the baton that the first one has, and more options.
+    pub(crate) fn set_up_with(screen: &'a Screen, lab: &'a Lab, options: &str) -> Result<Fixture<'a>> {
         for node in lab.nodes() {
             lab.shell(node, NO_DNS)?;
             for script in ["fill.sh", "seed.sh"] {
@@ -63,9 +80,9 @@ impl<'a> Fixture<'a> {
         }
         lab.exec(Node::FIRST, &[lab.family().client(), "--execute", sql::APP])?;
         let mut setup = lab.setup_command(lab.shape().nodes);
-        setup += &format!(" --client $NET.1 --client {}1", lab.network6());
-        if let Timing::Fast = timing {
-            setup += " --timing fast";
+        setup += &format!(" --client $NET.1 --client {}1 {options}", lab.network6());
+        if lab.is_dual_primary() {
+            setup += " --dual-primary";
         }
         screen.step("running baton setup");
         lab.shell(Node::FIRST, &setup)?;
@@ -161,7 +178,11 @@ impl<'a> Fixture<'a> {
             acknowledged: heard.acknowledged.len(),
             rate: heard.rate_before(mark.instant),
             verdict,
-            two_writable: witness::moments_with_two(&outcome.samples),
+            two_writable: if self.lab.is_dual_primary() {
+                0
+            } else {
+                witness::moments_with_two(&outcome.samples)
+            },
             reign: outcome.reign,
             entries,
             problems,

@@ -94,12 +94,17 @@ impl<'s> Run<'s> {
         primary: Node,
         first_writer: u32,
     ) -> Run<'s> {
+        let lab = fixture.lab;
+        let mut writers = Writers::start(&Endpoint::at(&lab.vip()), first_writer, fixture.pace);
+        for node in lab.nodes().filter(|_| lab.is_dual_primary()) {
+            writers.add(Endpoint::at(&lab.address(node)));
+        }
         Run {
             fixture,
             scenario,
             cast: Cast::with(primary, fixture.lab.shape().nodes),
             witness: Witness::start(fixture.lab),
-            writers: Writers::start(&Endpoint::at(&fixture.lab.vip()), first_writer, fixture.pace),
+            writers,
             before: Instant::now(),
             mark: Mark::now(),
             measured: false,

@@ -13,7 +13,7 @@ use crate::scenarios;
 
 pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> bool {
     let (faults, seed) = (options.faults, options.seed.unwrap_or_else(any_seed));
-    let title = format!("{faults} scenarios and {faults} commands in random order, seed {seed}");
+    let title = format!("{faults} scenarios in random order, seed {seed}");
     screen.say(&screen.paint(Colour::Bold, &title));
     let mut reports = Vec::new();
     let outcome = run_all(screen, lab, options, Random(seed), &mut reports);
@@ -28,13 +28,19 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> bool {
 fn run_all(screen: &Screen, lab: &Lab, options: &Options, mut random: Random, reports: &mut Vec<Report>) -> Result<()> {
     let mut fixture = Fixture::set_up(screen, lab, Timing::Default)?;
     let mut left = Vec::new();
-    for number in 1..=2 * options.faults {
+    // The administrators' commands are written for a single primary.
+    let count = if lab.is_dual_primary() {
+        options.faults
+    } else {
+        2 * options.faults
+    };
+    for number in 1..=count {
         // Every scenario once, before one comes again.
         if left.is_empty() {
             left = options.scenarios(lab);
         }
         let scenario = match number % 2 {
-            0 => commands::any(&mut random),
+            0 if !lab.is_dual_primary() => commands::any(&mut random),
             _ if left.is_empty() => return Err(format!("no scenario suits {}", lab.shape())),
             _ => left.swap_remove(random.below(left.len())),
         };

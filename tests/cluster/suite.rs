@@ -23,7 +23,7 @@ pub(crate) fn run() -> ExitCode {
             tests.push(trial(name, tier, move |name| on_shared_cluster(name, shape, scenario)));
         }
     }
-    let three = |flavour| Shape { flavour, nodes: 3 };
+    let three = |flavour| Shape::new(flavour, 3);
     tests.push(trial("crm_examples".to_owned(), Tier::Test, move |name| {
         in_own_lab(name, three(Flavour::Trixie), by_example::run)
     }));
@@ -32,6 +32,14 @@ pub(crate) fn run() -> ExitCode {
             let name = format!("upgrade::{shape}::from_{}", release.commit);
             tests.push(trial(name, Tier::Release, move |name| {
                 in_own_lab(name, shape, |screen, lab| release.upgrade(screen, lab))
+            }));
+        }
+    }
+    for flavour in [Flavour::Trixie, Flavour::Sid] {
+        for shape in [Shape::new(flavour, 2), Shape::dual_primary(flavour)] {
+            let name = format!("upgrade::{shape}::from_{}", upgrades::LATEST);
+            tests.push(trial(name, Tier::Release, move |name| {
+                in_own_lab(name, shape, upgrades::from_latest)
             }));
         }
     }

@@ -1,10 +1,10 @@
-//! Upgrades serving clusters of earlier releases, node by node under load, and fails them over. They are configured from their
-//! own `crm-examples/`.
+//! Upgrades serving clusters of earlier releases, node by node under load, and fails them over. The early ones are configured
+//! from their own `crm-examples/`.
 
 use std::path::PathBuf;
 
 use lab::screen::Screen;
-use lab::{Lab, Result};
+use lab::{Lab, Node, Result};
 
 use crate::fixture::Fixture;
 use crate::scenarios;
@@ -53,4 +53,28 @@ impl Release {
         }
         Ok(())
     }
+}
+
+/// The latest release, whose clusters its own `baton setup` builds, with alerts and HTTP.
+pub(crate) const LATEST: &str = "08f3bee";
+const ALERT_PROGRAM: &str = "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
+
+pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
+    let old = PathBuf::from(lab::output(lab.script("tests/old-build", &[LATEST]))?.trim());
+    let new = lab::install::package()?.join("baton");
+    lab.down()?;
+    lab.command(&["bare", "--image", "preinstalled"])?;
+    lab.feed(
+        Node::FIRST,
+        "install /dev/stdin /usr/sbin/baton",
+        &old.join("stage/usr/sbin/baton"),
+    )?;
+    for node in lab.nodes() {
+        lab.shell(node, ALERT_PROGRAM)?;
+    }
+    let mut fixture = Fixture::set_up_with(screen, lab, "--serve=node --alert-program /root/alert --alert-delay 1s")?;
+    for node in lab.nodes() {
+        lab.feed(node, PROVIDE_BUILDS, &new)?;
+    }
+    fixture.check(scenarios::named("upgrade-pair")?)
 }

@@ -34,7 +34,10 @@ pub(super) fn page() -> String {
         section::<Summary>("status", "One object."),
         section::<Explanation>("explain", "An array with one object for each explained node."),
         section::<Promotion>("history", "An array with one object for each promotion, newest first."),
-        section::<Incident>("history with two primaries", "An array with one object for each incident, newest first."),
+        section::<Incident>(
+            "history with two primaries",
+            "An array with one object for each incident, newest first.",
+        ),
         section::<Diagnosis>("doctor", "One object."),
         section::<Report>("verify", "One object."),
         section::<alerts::Report>("alerts", "One object."),

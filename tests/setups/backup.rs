@@ -4,9 +4,6 @@ use super::*;
 
 const PAGE: &str = include_str!("../../docs/backup.md");
 const SCRIPT: &str = "/usr/local/sbin/db-backup";
-/// Debian's percona-toolkit cannot be installed beside its MySQL, so the tool runs in a container of this image there.
-const TOOLKIT_IMAGE: &str = "baton-lab-preinstalled:trixie";
-const INSTALL_TOOLKIT: &str = "NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends percona-toolkit";
 const SAMPLE: &str = "CREATE DATABASE `old books`; USE `old books`;
     CREATE TABLE titles (id INT PRIMARY KEY, cover BLOB); INSERT INTO titles VALUES (1, 0x00FF27), (2, NULL);
     CREATE TRIGGER doubled BEFORE INSERT ON titles FOR EACH ROW SET NEW.id = NEW.id * 2;
@@ -121,57 +118,6 @@ pub(super) fn check_backup_and_restore(nodes: &Nodes, client: &str) {
         "n1",
         client,
         "DROP DATABASE `old books`; DROP USER reader@localhost; DROP ROLE readers",
-    );
-    await_replica(nodes, client);
-}
-
-pub(super) fn check_checksums(nodes: &Nodes, client: &str) {
-    let [account, checksum, differences] = blocks("Comparing nodes");
-    let table = "CREATE DATABASE compared; USE compared; CREATE TABLE equal (id INT PRIMARY KEY, v INT);
-        CREATE TABLE drifted LIKE equal; INSERT INTO equal VALUES (1, 1); INSERT INTO drifted VALUES (1, 1)";
-    sql(nodes, "n1", client, table);
-    shell(nodes, "n1", &account.replace("mariadb", client));
-    await_replica(nodes, client);
-    // MySQL's super_read_only stops even root.
-    let drift = "SET sql_log_bin = 0; UPDATE compared.drifted SET v = 2";
-    if client == "mysql" {
-        let unlocked = format!("SET GLOBAL super_read_only = OFF; {drift}; SET GLOBAL super_read_only = ON");
-        sql(nodes, "n2", client, &unlocked);
-    } else {
-        sql(nodes, "n2", client, drift);
-    }
-
-    let port = sql(nodes, "n1", client, "SELECT @@port");
-    let checksum = checksum
-        .replace("VIRTUAL_IP", &nodes.lab.vip())
-        .replace("3306", port.trim());
-    let script = format!("{INSTALL_TOOLKIT}\n{checksum}");
-    if client == "mysql" {
-        let network = format!("--network=container:{}", nodes.lab.container(named("n1")));
-        let mut docker = lab::program("docker");
-        docker.args([
-            "run",
-            "--rm",
-            &network,
-            "--entrypoint=sh",
-            TOOLKIT_IMAGE,
-            "-ec",
-            &script,
-        ]);
-        must(lab::output(docker));
-    } else {
-        shell(nodes, "n1", &script);
-    }
-    await_replica(nodes, client);
-    assert_eq!(
-        shell(nodes, "n2", &differences.replace("mariadb", client)),
-        "compared\tdrifted\n"
-    );
-    sql(
-        nodes,
-        "n1",
-        client,
-        "DROP DATABASE compared; DROP DATABASE percona; DROP USER checksum@'%'",
     );
     await_replica(nodes, client);
 }

@@ -1,6 +1,7 @@
 //! `baton setup --dual-primary`: clients insert into both nodes through every fault, and no committed row is lost.
 
 mod conflicts;
+mod schema;
 mod takeover;
 
 use lab::sql::Endpoint;
@@ -10,7 +11,8 @@ use super::*;
 
 const BOTH: [&str; 2] = ["n1", "n2"];
 const SALES: &str = "CREATE TABLE app.sales (id SERIAL PRIMARY KEY, token VARCHAR(30));
-    INSERT INTO app.sales (token) VALUES ('before'), ('setup'); ALTER TABLE app.writes ADD id SERIAL";
+    INSERT INTO app.sales (token) VALUES ('before'), ('setup'); ALTER TABLE app.writes ADD id SERIAL;
+    CREATE TABLE app.version (id INT PRIMARY KEY, v INT); INSERT INTO app.version VALUES (1, 0)";
 /// A fenced node then stays off until the test powers it on.
 const FENCE_OFF: &str = "crm_attribute --name stonith-action --update off";
 
@@ -18,6 +20,18 @@ const FENCE_OFF: &str = "crm_attribute --name stonith-action --update off";
 fn two_writable_mariadb_servers_lose_nothing() {
     let (nodes, writers) = pair(Flavour::Trixie, "--address $VIP/24");
     go_through_faults(&nodes, &writers);
+}
+
+#[test]
+#[ignore = "release check"]
+fn a_mariadb_pair_survives_network_faults() {
+    go_through_network_faults(Flavour::Trixie);
+}
+
+#[test]
+#[ignore = "release check"]
+fn a_mysql_pair_survives_network_faults() {
+    go_through_network_faults(Flavour::Sid);
 }
 
 #[test]
@@ -79,6 +93,11 @@ impl Clients {
     fn pause(&self) {
         self.0.pause();
         self.1.pause();
+    }
+
+    fn resume(&self) {
+        self.0.resume();
+        self.1.resume();
     }
 }
 
@@ -149,23 +168,44 @@ fn stop_and_compare(nodes: &Nodes, writers: &Clients) {
 }
 
 fn go_through_faults(nodes: &Nodes, writers: &Clients) {
-    let findings = nodes.sh("n1", "baton doctor --json | grep '\"problem\"'").stdout;
-    for unfounded in ["priority", "may start before"] {
-        assert!(
-            findings.contains("untested") && !findings.contains(unfounded),
-            "{findings}"
-        );
-    }
-    nodes.run_on_n1(FENCE_OFF);
+    assert_only_fencing_is_untested(nodes);
     takeover::crash_with_backlog(nodes, writers);
-    takeover::standby_with_stopped_applier(nodes, writers);
+    check_history(nodes);
     conflicts::resolve_in_favour_of_n2(nodes);
-    conflicts::resolve_reused_unique_key(nodes);
     await_pair(nodes, writers);
+    schema::crossed_change_is_reported(nodes);
+    await_pair(nodes, writers);
+    takeover::drained_stops(nodes, writers);
+    stop_and_compare(nodes, writers);
+}
+
+/// It outlives Pacemaker's own record of the crash.
+fn check_history(nodes: &Nodes) {
+    nodes.until(
+        "n1",
+        "crm_attribute --name baton-db-incidents --query | grep server-failed",
+    );
+    nodes.run_on_n1("crm_resource --cleanup --resource db");
+    let history = nodes.run_on("n2", "baton history");
+    assert!(
+        history.contains("n1  the server failed: the server is not running"),
+        "{history}"
+    );
+}
+
+fn go_through_network_faults(flavour: Flavour) {
+    let (nodes, writers) = &pair(flavour, "--address $VIP/24");
+    takeover::lost_acknowledgement(nodes, writers);
+    await_pair(nodes, writers);
+    nodes.run_on_n1(FENCE_OFF);
     partition(nodes, writers);
     isolation_and_stale_boot(nodes, writers);
+    let history = nodes.run_on("n2", "baton history");
+    assert!(history.contains("n1  the node was fenced"), "{history}");
     loss_of_all_but_corosync(nodes, writers);
-    takeover::drained_stops(nodes, writers);
+    takeover::standby_with_stopped_applier(nodes, writers);
+    conflicts::resolve_reused_unique_key(nodes);
+    await_pair(nodes, writers);
     stop_and_compare(nodes, writers);
 }
 
@@ -197,6 +237,10 @@ fn isolation_and_stale_boot(nodes: &Nodes, writers: &Clients) {
     writers.await_commits("n2");
     await_writes_at(&nodes.server("n2"), &writers.committed());
     assert_eq!(client::host_name(&Endpoint::at(&nodes.lab.vip())), "n2");
+    nodes.until(
+        "n2",
+        r#"grep --quiet 'n1&quot;,&quot;event&quot;:&quot;fenced' /var/lib/pacemaker/cib/cib.xml"#,
+    );
     nodes.lab(&["poweroff", "n2"]);
     let before = writers.count("n1");
     boot_alone(nodes, "n1", "n2");

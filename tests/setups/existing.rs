@@ -113,7 +113,7 @@ fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted_and_backed_up() {
         .expect(0);
     a_failover_loses_nothing(&nodes);
     systemd::return_to_n1(&nodes);
-    backup::check_checksums(&nodes, "mariadb");
+    nodes.run_on_n1("baton verify");
     backup::check_backup_and_restore(&nodes, "mariadb");
 }
 

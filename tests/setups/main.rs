@@ -25,6 +25,7 @@ mod migration;
 mod monitoring;
 mod nodes;
 mod packages;
+mod rollback;
 mod systemd;
 mod typed;
 mod used;
@@ -63,6 +64,16 @@ fn words(text: &str) -> String {
 }
 
 /// n2 is a replica with a table of its own; a third node is a fresh installation.
+/// For a cluster that setup has just made, without the drill.
+#[track_caller]
+fn assert_only_fencing_is_untested(nodes: &Nodes) {
+    let printed = nodes.sh("n1", "baton doctor --json").stdout;
+    let diagnosis: serde_json::Value = serde_json::from_str(&printed).unwrap();
+    let findings = diagnosis["findings"].as_array().unwrap();
+    let codes: Vec<&str> = findings.iter().map(|it| it["code"].as_str().unwrap()).collect();
+    assert_eq!(codes, ["fencing-untested"], "{printed}");
+}
+
 fn become_a_cluster(nodes: &Nodes) {
     let (count, client) = (nodes.lab.shape().nodes, nodes.lab.family().client());
     data::start_replica_with_own_table(nodes, client);

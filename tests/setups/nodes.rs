@@ -56,7 +56,7 @@ impl Nodes {
     pub(crate) fn reserve(count: u8, flavour: Flavour) -> Nodes {
         let slot = must(Slot::reserve(""));
         Nodes {
-            lab: slot.lab(Shape { flavour, nodes: count }),
+            lab: slot.lab(Shape::new(flavour, count)),
             port: 3306,
             client: Mutex::default(),
             started: Instant::now(),

@@ -21,6 +21,7 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     let (nodes, client) = (&used.nodes, used.client);
     used.check_refusals();
     used.set_up(&nodes.setup(2).replace(" --without-drill", ""));
+    nodes.run_on("n2", "baton verify");
     used.check_stalls();
     systemd::check_own_unit(nodes, client);
     systemd::check_dependent_unit(nodes, client);
@@ -37,6 +38,7 @@ fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
     let used = Used::start(Nodes::start(2, Flavour::Sid), TABLES);
     let nodes = &used.nodes;
     used.set_up(&nodes.setup(2));
+    nodes.run_on("n2", "baton verify");
     members::check_lock(nodes, &nodes.setup(2));
     nodes.run_on_n1("baton switchover n2 --yes");
     used.check_application("n2");
@@ -71,7 +73,6 @@ fn back_up_and_add_a_node(used: &Used) {
     nodes.stop_client();
     systemd::check_launch_failure(nodes);
     systemd::check_oom_kill(nodes, client);
-    backup::check_checksums(nodes, client);
     backup::check_backup_and_restore(nodes, client);
 
     let (device, link) = (nodes.fence_device(&["n3"]), nodes.second_link());

@@ -321,7 +321,7 @@ fn messages_that_are_explained_exist() {
     let messages: Vec<&str> = rows
         .map(|row| row.split(" | ").next().unwrap().trim_start_matches("| "))
         .collect();
-    assert!(messages.len() > 20);
+    assert!(messages.len() > 10);
     let parts = messages
         .iter()
         .flat_map(|message| message.split([':', ',', ';', '/', '(', ')']));

@@ -19,8 +19,8 @@ case ${LAB_FLAVOUR:?is not set} in
     *)
         server=(mariadb-server mariadb-server-core)
         installed+=(keepalived)
-        # percona-toolkit conflicts with Debian's MySQL. The last two are for a cluster that `baton setup --adopt` takes over.
-        offered+=(mariadb-backup percona-toolkit mariadb-plugin-cracklib-password-check resource-agents bc)
+        # The last two are for a cluster that `baton setup --adopt` takes over.
+        offered+=(mariadb-backup mariadb-plugin-cracklib-password-check resource-agents bc)
         ;;
 esac
 # For the tests of the web site and of a stock fence agent. Debian 12 has neither this theme nor a package for each agent.

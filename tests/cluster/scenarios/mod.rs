@@ -17,6 +17,7 @@ mod demotion;
 mod disk;
 mod doctor;
 mod drain;
+mod dual_primary;
 mod errant;
 mod fencing;
 mod hooks;
@@ -35,6 +36,7 @@ mod status;
 mod timing;
 mod tls;
 mod upgrade;
+mod verify;
 mod voter;
 mod watcher;
 
@@ -73,11 +75,11 @@ const MYSQL_8_4: Flavour = Flavour::MySql84;
 const MYSQL_9: Flavour = Flavour::Sid;
 
 const fn test(flavour: Flavour, nodes: u8) -> (Tier, Shape) {
-    (Tier::Test, Shape { flavour, nodes })
+    (Tier::Test, Shape::new(flavour, nodes))
 }
 
 const fn release(flavour: Flavour, nodes: u8) -> (Tier, Shape) {
-    (Tier::Release, Shape { flavour, nodes })
+    (Tier::Release, Shape::new(flavour, nodes))
 }
 
 impl Scenario {
@@ -91,7 +93,9 @@ impl Scenario {
 
     /// Whether it is tested on so many nodes, with this family of servers.
     pub(crate) fn suits(&self, lab: Shape) -> bool {
-        let is_alike = |shape: &Shape| shape.nodes == lab.nodes && shape.flavour.family() == lab.flavour.family();
+        let is_alike = |shape: &Shape| {
+            (shape.nodes, shape.topology) == (lab.nodes, lab.topology) && shape.flavour.family() == lab.flavour.family()
+        };
         self.runs.iter().any(|(_, shape)| is_alike(shape))
     }
 }
@@ -128,6 +132,8 @@ const TOPICS: &[&[Scenario]] = &[
     timing::SCENARIOS,
     reload::SCENARIOS,
     voter::SCENARIOS,
+    verify::SCENARIOS,
+    dual_primary::SCENARIOS,
     upgrade::SCENARIOS,
     upgrade::WITH_OLD_BUILD,
 ];

@@ -4,14 +4,17 @@ use lab::Fault::Kill;
 use lab::family::{Words, both};
 
 use super::{MARIADB, Scenario, release};
-use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Nobody, Prints};
-use crate::script::Step::{self, Baton, Cluster, Expect, Hit, Measure, Shell};
+use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Nobody, Prints, Whole};
+use crate::script::Step::{self, Baton, Cluster, Expect, Hit, Measure, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
 const NEW: Words = both("cd /usr/sbin && cp baton.new baton.next && mv baton.next baton");
 const OLD: Words = both("cd /usr/sbin && cp baton.old baton.next && mv baton.next baton");
 const NOTE_SERVER: Words = both("pgrep --exact 'mariadbd|mysqld' >/run/server-before");
 const SAME_SERVER: Words = both("pgrep --exact 'mariadbd|mysqld' | cmp - /run/server-before");
+const RESTART_SERVICES: Words = both("systemctl restart baton-observer baton-serve");
+const HEALTHY: &str = "baton status && baton alerts && \
+    python3 -c 'import sys, urllib.request as r; r.urlopen(sys.argv[1])' http://$(hostname):8008/read-only";
 const NO_FAILURES: Step = Cluster("crm_mon --output-as=xml >/run/status.xml && ! grep '<failure ' /run/status.xml");
 const SAFE: Step = Expect(Prints(
     Successor,
@@ -22,6 +25,43 @@ const PROVEN: Step = Expect(Prints(Successor, "baton history 1", &[both("; nothi
 
 /// `upgrades.rs` starts the old cluster and puts both builds on its nodes.
 pub(super) const WITH_OLD_BUILD: &[Scenario] = &[
+    Scenario {
+        name: "upgrade-pair",
+        story: "two nodes with alerts are upgraded one by one, with a crash while their versions differ and another afterwards",
+        runs: &[],
+        bound: 5,
+        script: &[
+            Shell(Replica, NOTE_SERVER),
+            Shell(Replica, NEW),
+            Shell(Replica, RESTART_SERVICES),
+            Write(5),
+            Expect(Prints(Primary, HEALTHY, &[both("exit status 0")])),
+            Expect(Prints(Replica, HEALTHY, &[both("exit status 0")])),
+            NO_FAILURES,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            Expect(Whole),
+            Expect(Prints(Primary, HEALTHY, &[both("exit status 0")])),
+            Shell(Primary, NOTE_SERVER),
+            Shell(Primary, NEW),
+            Shell(Primary, RESTART_SERVICES),
+            Write(5),
+            Expect(Prints(Primary, HEALTHY, &[both("exit status 0")])),
+            NO_FAILURES,
+            Shell(Replica, SAME_SERVER),
+            Shell(Primary, SAME_SERVER),
+            // The replication account of that release may not read the tables.
+            Shell(
+                Successor,
+                both(
+                    "baton verify 2>&1 | grep -o 'GRANT SELECT.*' >/tmp/grant && $(command -v mariadb || command -v mysql) </tmp/grant",
+                ),
+            ),
+            Expect(Prints(Successor, "baton verify", &[both("exit status 0")])),
+            Hit(Successor, Kill),
+            Expect(NewPrimary),
+        ],
+    },
     Scenario {
         name: "upgrade-node-by-node",
         story: "baton is upgraded node by node without a restart, then the primary's server is killed",

@@ -12,7 +12,7 @@ use support::wait::scaled;
 
 use crate::family::Family;
 use crate::inside::Inside;
-use crate::{Fault, Flavour, Node, Result, Shape, variable};
+use crate::{Fault, Flavour, Node, Result, Shape, Topology, variable};
 
 /// For `baton setup`, and for building an image.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
@@ -33,16 +33,20 @@ impl Lab {
     }
 
     /// The lab that `LAB_NAME`, `LAB_SUBNET`, `LAB_FLAVOUR` and `LAB_SIZE` mean, as they do for `vagrant/lab`.
+    /// `LAB_TOPOLOGY=dual-primary` makes it a pair of writable servers.
     pub fn from_environment() -> Result<Lab> {
         let subnet = variable("LAB_SUBNET").unwrap_or_else(|| "10.86.0.0/24".to_owned());
         let flavour = variable("LAB_FLAVOUR").unwrap_or_else(|| "trixie".to_owned());
         let size = variable("LAB_SIZE").unwrap_or_else(|| "3".to_owned());
+        let flavour = Flavour::named(&flavour).ok_or_else(|| format!("there is no LAB_FLAVOUR {flavour}"))?;
+        let size = size.parse().map_err(|_| format!("LAB_SIZE is no number: {size}"))?;
         Ok(Lab {
             name: variable("LAB_NAME").unwrap_or_else(|| "baton".to_owned()),
             network: subnet.trim_end_matches(".0/24").to_owned(),
-            shape: Shape {
-                flavour: Flavour::named(&flavour).ok_or_else(|| format!("there is no LAB_FLAVOUR {flavour}"))?,
-                nodes: size.parse().map_err(|_| format!("LAB_SIZE is no number: {size}"))?,
+            shape: match variable("LAB_TOPOLOGY").as_deref() {
+                None | Some("single-primary") => Shape::new(flavour, size),
+                Some("dual-primary") => Shape::dual_primary(flavour),
+                Some(other) => return Err(format!("there is no LAB_TOPOLOGY {other}")),
             },
         })
     }
@@ -70,6 +74,10 @@ impl Lab {
 
     pub fn shape(&self) -> Shape {
         self.shape
+    }
+
+    pub fn is_dual_primary(&self) -> bool {
+        self.shape.topology == Topology::DualPrimary
     }
 
     pub fn family(&self) -> Family {

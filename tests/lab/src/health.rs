@@ -22,7 +22,7 @@ pub fn whole(lab: &Lab) -> Result<(Node, View)> {
             return Err(format!("{node} is not online"));
         }
     }
-    if view.promoted != [primary] {
+    if view.promoted != [primary] && !lab.is_dual_primary() {
         return Err(format!("{primary} is writable, but promoted: {:?}", view.promoted));
     }
     if view.address != [primary] {
@@ -31,7 +31,7 @@ pub fn whole(lab: &Lab) -> Result<(Node, View)> {
             view.address
         ));
     }
-    if view.unpromoted.len() + 1 != lab.nodes().count() {
+    if view.unpromoted.len() + 1 != lab.nodes().count() && !lab.is_dual_primary() {
         return Err(format!("unpromoted are only {:?}", view.unpromoted));
     }
     Ok((primary, view))
@@ -39,6 +39,9 @@ pub fn whole(lab: &Lab) -> Result<(Node, View)> {
 
 /// What the servers say, and the one behind the address, without a question to Pacemaker. Returns the primary.
 pub fn servers(lab: &Lab) -> Result<Node> {
+    if lab.is_dual_primary() {
+        return pair(lab);
+    }
     let family = lab.family();
     let mut primary = None;
     let mut replicas = Vec::new();
@@ -68,6 +71,25 @@ pub fn servers(lab: &Lab) -> Result<Node> {
         return Err(format!("{primary} is writable, but behind the address is {behind}"));
     }
     Ok(primary)
+}
+
+/// Both servers are writable, and wait for each other. Returns the one behind the address.
+fn pair(lab: &Lab) -> Result<Node> {
+    let family = lab.family();
+    for node in lab.nodes() {
+        let mut connection = sql::visit(lab, node, Account::Administrator)?;
+        require_following(family, node, &mut connection, node.next_of(2))?;
+        let mut answers = Vec::new();
+        for question in [CLOSED, WAITS, ACKNOWLEDGING] {
+            answers.push(sql::ask::<u8>(&mut connection, node, question.of(family))?);
+        }
+        if answers != [0, 1, 1] {
+            return Err(format!(
+                "read_only, semi-sync and its clients on {node} are {answers:?}"
+            ));
+        }
+    }
+    behind_address(lab)
 }
 
 /// Whether this node replicates from that primary.

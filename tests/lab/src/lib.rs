@@ -27,7 +27,7 @@ pub mod writer;
 
 pub use driver::{Lab, output, program};
 pub use node::{Fault, Node};
-pub use shape::{Flavour, Shape};
+pub use shape::{Flavour, Shape, Topology};
 pub use slot::Slot;
 
 /// An error is a sentence for a person: nothing here acts on its kind.

@@ -59,11 +59,40 @@ impl Flavour {
 pub struct Shape {
     pub flavour: Flavour,
     pub nodes: u8,
+    pub topology: Topology,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Topology {
+    SinglePrimary,
+    DualPrimary,
+}
+
+impl Shape {
+    /// A primary and its replicas.
+    pub const fn new(flavour: Flavour, nodes: u8) -> Shape {
+        let topology = Topology::SinglePrimary;
+        Shape {
+            flavour,
+            nodes,
+            topology,
+        }
+    }
+
+    pub const fn dual_primary(flavour: Flavour) -> Shape {
+        Shape {
+            topology: Topology::DualPrimary,
+            ..Shape::new(flavour, 2)
+        }
+    }
 }
 
 /// As in the names of tests: `mysql_8_4::3_nodes`.
 impl fmt::Display for Shape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}::{}_nodes", self.flavour.server(), self.nodes)
+        match self.topology {
+            Topology::SinglePrimary => write!(f, "{}::{}_nodes", self.flavour.server(), self.nodes),
+            Topology::DualPrimary => write!(f, "{}::dual_primary", self.flavour.server()),
+        }
     }
 }

@@ -18,8 +18,8 @@ use crate::screen::pause;
 use crate::sql::{Account, Endpoint};
 
 const WRITERS: u32 = 8;
-/// Identities that one group of writers may use: a scenario may add a client.
-pub const IDENTITIES: u32 = WRITERS + 1;
+/// Identities that one group of writers may use: a scenario may add a client, and so does each of two primaries.
+pub const IDENTITIES: u32 = WRITERS + 3;
 /// How long a client waits for an answer before it tries a new connection. One in four waits longer: a server that is slow does
 /// confirm.
 const PATIENCE: Duration = Duration::from_millis(500);

@@ -28,11 +28,6 @@ fn await_version(nodes: &Nodes, version: u32) {
 /// A table lock holds the peer's applier until the first query could have seen the old row.
 pub(super) fn crash_with_backlog(nodes: &Nodes, writers: &Clients) {
     let (holder, peer) = roles(nodes);
-    nodes.sql(
-        holder,
-        "CREATE TABLE app.version (id INT PRIMARY KEY, v INT); INSERT INTO app.version VALUES (1, 0)",
-    );
-    await_version(nodes, 0);
     let lock = "LOCK TABLES app.version READ; SELECT SLEEP(600)";
     nodes.run_on(peer, &format!("setsid --fork {CLIENT} -e '{lock}' >/dev/null 2>&1"));
     let locker = "SELECT id FROM information_schema.processlist WHERE info = 'SELECT SLEEP(600)'";
@@ -164,4 +159,26 @@ pub(super) fn return_after_accepted_loss(nodes: &Nodes, writers: &Clients) {
     assert_eq!(writers.count("n1"), before);
     set_standby("n2", "off");
     await_pair(nodes, writers);
+}
+
+/// n2 receives a commit, and its acknowledgement is lost when it reconnects. No other client writes.
+pub(super) fn lost_acknowledgement(nodes: &Nodes, writers: &Clients) {
+    writers.pause();
+    nodes.run_on(
+        "n2",
+        "nft 'add table ip ack; add chain ip ack out { type filter hook output priority 0; };
+        add rule ip ack out tcp dport 3306 ct state established ct mark != 1 drop;
+        insert rule ip ack out ct state new ct mark set 1'",
+    );
+    let insert = format!("{CLIENT} -e \"INSERT INTO app.sales (token) VALUES ('acknowledged')\"");
+    nodes.run_on_n1(&format!("({insert} && touch /run/committed) >/dev/null 2>&1 &"));
+    nodes.until(
+        "n2",
+        &format!("{CLIENT} -e 'SELECT token FROM app.sales' | grep acknowledged"),
+    );
+    nodes.sh("n1", "test -e /run/committed").expect(1);
+    nodes.sql("n2", "STOP REPLICA IO_THREAD; START REPLICA IO_THREAD");
+    nodes.until("n1", "test -e /run/committed");
+    nodes.run_on("n2", "nft delete table ip ack");
+    writers.resume();
 }

@@ -126,8 +126,8 @@ impl<'a> Inbox<'a> {
         posted.retain(|title| !title.starts_with("Test"));
         let starting = |start: &str| posted.iter().filter(|title| title.starts_with(start)).count();
         assert_eq!(
-            (starting("Failover"), 2 * starting("Resolved")),
-            (1, posted.len() - 1),
+            (starting("Failover"), starting("All clear"), 2 * starting("Resolved")),
+            (1, 1, posted.len() - 2),
             "{posted:#?}"
         );
         eprintln!("{posted:#?}");

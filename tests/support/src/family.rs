@@ -109,7 +109,7 @@ const MARIADB: Family = Family {
         "GRANT SELECT ON mysql.roles_mapping TO baton@localhost;",
         OWN_TABLES,
     ],
-    replication: "GRANT REPLICATION SLAVE, REPLICA MONITOR, PROCESS ON *.* TO replica@'%';",
+    replication: "GRANT SELECT, REPLICATION SLAVE, REPLICA MONITOR, PROCESS ON *.* TO replica@'%';",
     system_tables: "mysql",
 
     stop_receiver: "STOP SLAVE IO_THREAD",
@@ -184,7 +184,7 @@ const MYSQL: Family = Family {
         "GRANT SELECT ON performance_schema.* TO baton@localhost;",
         OWN_TABLES,
     ],
-    replication: "GRANT REPLICATION SLAVE, REPLICATION CLIENT, CONNECTION_ADMIN, BACKUP_ADMIN ON *.* TO replica@'%';",
+    replication: "GRANT SELECT, REPLICATION SLAVE, REPLICATION CLIENT, CONNECTION_ADMIN, BACKUP_ADMIN ON *.* TO replica@'%';",
     system_tables: "mysql.ibd",
 
     stop_receiver: "STOP REPLICA IO_THREAD",

@@ -1,0 +1,94 @@
+//! `baton verify` with one primary.
+
+use lab::family::{Words, both};
+
+use super::{MARIADB, MYSQL_9, Scenario, test};
+use crate::script::Expect::{CaughtUp, Prints};
+use crate::script::Step::{Baton, CleanUp, Expect, Shell, Sql};
+use crate::script::Who::{Primary, Replica};
+
+/// A composite key over three chunks, a binary key, no key at all, and a row that keeps returning to an earlier value.
+const TABLES: Words = both(
+    "CREATE DATABASE shop; USE shop;
+    CREATE TABLE digits (d INT); INSERT INTO digits VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9);
+    CREATE TABLE `order lines` (customer VARCHAR(9) CHARSET latin1, line INT, price FLOAT, note TEXT, PRIMARY KEY (customer, line));
+    INSERT INTO `order lines` SELECT CONCAT('O''N', a.d), b.d * 1000 + c.d * 100 + d.d * 10 + e.d, 1.0000001, NULL
+        FROM digits a, digits b, digits c, digits d, digits e WHERE a.d < 5;
+    CREATE TABLE devices (id BINARY(2) PRIMARY KEY, seen TIMESTAMP NULL, extra JSON);
+    INSERT INTO devices VALUES (X'FF00', NOW(), '[1]');
+    CREATE TABLE flag (id INT PRIMARY KEY, v INT); INSERT INTO flag VALUES (1, 0);
+    CREATE VIEW flags AS SELECT * FROM flag",
+);
+/// Ends when the table is dropped.
+const TOGGLE: Words = both(
+    "setsid --fork sh -c 'yes \"UPDATE shop.flag SET v = 1 - v;\" | $(command -v mariadb || command -v mysql)' >/dev/null 2>&1",
+);
+
+macro_rules! unlogged {
+    ($statements:literal) => {
+        Words {
+            mariadb: concat!("SET sql_log_bin = 0; ", $statements),
+            mysql: concat!(
+                "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; ",
+                $statements,
+                "; SET GLOBAL super_read_only = 1"
+            ),
+        }
+    };
+}
+
+const DAMAGE: Words = unlogged!(
+    "UPDATE shop.`order lines` SET price = 1.0000002 WHERE customer = 'O''N4' AND line = 9999;
+    UPDATE shop.`order lines` SET note = '' WHERE customer = 'O''N4' AND line = 0;
+    DELETE FROM shop.devices; INSERT INTO shop.digits VALUES (7); CREATE TABLE shop.extra (id INT)"
+);
+
+pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
+    name: "rows-compared",
+    story: "baton verify finds equal rows under load, and then the changes that a replica has made without a binary log",
+    runs: &[test(MARIADB, 2), test(MYSQL_9, 3)],
+    bound: 5,
+    script: &[
+        CleanUp,
+        Sql(Primary, TABLES),
+        Expect(CaughtUp(Replica)),
+        Shell(Primary, TOGGLE),
+        Baton(Replica, "verify"),
+        Sql(Replica, DAMAGE),
+        Expect(Prints(
+            Primary,
+            "baton verify shop >/tmp/verify; echo verify $?; cat /tmp/verify; grep -c flag /tmp/verify",
+            &[
+                both("verify 1"),
+                both("shop.devices: at least 1 row differs between {primary} and {replica}. WHERE `id`=X'FF00'"),
+                both("shop.digits: its rows differ"),
+                both("shop.extra: its columns differ"),
+                both("shop.order lines: at least 2 rows differ"),
+                both("WHERE `customer`='O\\'N4' AND `line`='9999'"),
+                both("baton rebuild {replica}"),
+                both("--from {primary} 0 exit"),
+            ],
+        )),
+        Expect(Prints(
+            Replica,
+            "baton status --json",
+            &[both("\"code\": \"data-differs\""), both("exit status 1")],
+        )),
+        Expect(Prints(
+            Replica,
+            "baton verify Shop --json",
+            &[both("{\"error\":\"no application database"), both("exit status 3")],
+        )),
+        Sql(Primary, both("DROP DATABASE shop")),
+        Expect(CaughtUp(Replica)),
+        // The timer's service.
+        Shell(Replica, both("systemctl start baton-verify")),
+        Expect(Prints(Replica, "baton status", &[both("these tables differ")])),
+        Shell(
+            Primary,
+            both("systemctl enable --now baton-verify.timer && systemctl start baton-verify"),
+        ),
+        Shell(Primary, both("systemctl disable --now baton-verify.timer")),
+        Expect(Prints(Replica, "baton status", &[both("exit status 0")])),
+    ],
+}];
