@@ -3,6 +3,7 @@
 use super::problems::Problem;
 use super::summary::{Role, Row, Summary};
 use super::{Health, backlog};
+use crate::code::Code;
 use crate::output::{self, Colour};
 
 pub(crate) fn print(summary: &Summary) {
@@ -22,7 +23,9 @@ pub(crate) fn print(summary: &Summary) {
     let rows = summary.nodes.iter().map(cells);
     output::table(&std::iter::once(header).chain(rows).collect::<Vec<_>>());
     for row in &summary.nodes {
-        if let Some(backlog) = row.backlog.as_ref().filter(|_| row.replicating) {
+        // The table has the lag, and a failed applier makes no progress.
+        let has_failed = summary.problems_of(&row.node).any(|it| it.code == Code::ApplierFailed);
+        if let Some(backlog) = row.backlog.as_ref().filter(|_| !has_failed) {
             output::say("");
             output::say_wrapped(&format!("{}: ", row.node), &backlog::progress(backlog));
         }

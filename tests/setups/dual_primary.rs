@@ -1,13 +1,14 @@
 //! `baton setup --dual-primary`: clients insert into both nodes through every fault, and no committed row is lost.
 
+mod clients;
 mod conflicts;
 mod schema;
 mod takeover;
 
 use lab::sql::Endpoint;
-use lab::writer::{Acknowledged, Pace, Writers};
 
 use super::*;
+use clients::Clients;
 
 const BOTH: [&str; 2] = ["n1", "n2"];
 const SALES: &str = "CREATE TABLE app.sales (id SERIAL PRIMARY KEY, token VARCHAR(30));
@@ -51,54 +52,6 @@ fn a_mariadb_pair_is_maintained_and_recovered() {
 #[ignore = "release check"]
 fn a_mysql_pair_is_maintained_and_recovered() {
     maintain_and_recover(Flavour::Sid);
-}
-
-/// Two clients outside the cluster for each node. Their identities are 10 and 11 for n1, and 20 and 21 for n2.
-struct Clients(Writers, Writers);
-
-impl Clients {
-    fn start(nodes: &Nodes) -> Clients {
-        let start = |node, first| {
-            let server = Endpoint::at(&nodes.address(node));
-            let mut writers = Writers::start(&server, first, Pace::Single);
-            writers.add(server);
-            writers
-        };
-        Clients(start("n1", 10), start("n2", 20))
-    }
-
-    fn of(&self, node: &str) -> &Writers {
-        if node == "n1" { &self.0 } else { &self.1 }
-    }
-
-    fn committed(&self) -> Vec<Acknowledged> {
-        BOTH.map(|node| self.of(node).acknowledged()).concat()
-    }
-
-    fn count(&self, node: &str) -> usize {
-        self.of(node).acknowledged().len()
-    }
-
-    /// All clients hurry meanwhile and for a moment afterwards, so that the next fault finds commits in progress.
-    #[track_caller]
-    fn await_commits(&self, node: &str) {
-        let goal = self.count(node) + 20;
-        eventually(&format!("commits on {node}"), PATIENCE, || {
-            self.0.hurry();
-            self.1.hurry();
-            (self.count(node) >= goal).then_some(())
-        });
-    }
-
-    fn pause(&self) {
-        self.0.pause();
-        self.1.pause();
-    }
-
-    fn resume(&self) {
-        self.0.resume();
-        self.1.resume();
-    }
 }
 
 fn pair(flavour: Flavour, vip: &str) -> (Nodes, Clients) {

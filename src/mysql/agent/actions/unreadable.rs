@@ -1,5 +1,6 @@
 //! Wraps the actions for state that cannot be read: it blocks a promotion, and never fails a healthy server.
 
+use crate::code::Code;
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::Host;
 use crate::mysql::node::{ClusterState, Store};
@@ -22,11 +23,15 @@ pub(crate) fn promote(host: &Host<'_>) -> Result<Outcome> {
                 log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
             }
             let reason = format!("not promoted: {error}; run: baton repair {}", host.own_name());
-            Ok(Outcome::because(OcfCode::ErrGeneric, reason))
+            Ok(Outcome {
+                problem: Code::UnreadableState,
+                ..Outcome::because(OcfCode::ErrGeneric, reason)
+            })
         }
         Ok(mut refusal) if refusal.code != OcfCode::Success => {
             for attribute in host.unreadable_attributes() {
                 refusal.reason = refusal.reason.map(|reason| format!("{reason}; {}", attribute.problem));
+                refusal.problem = Code::UnreadableState;
             }
             Ok(refusal)
         }
