@@ -2,6 +2,7 @@
 //!
 //! Every connection has a time limit for each answer. A statement that carries a password is never shown.
 
+pub(crate) mod binlog;
 mod errors;
 
 use std::net::IpAddr;

@@ -39,6 +39,26 @@ pub(crate) fn local(stamp: &str) -> String {
     at.format(format).unwrap_or_default()
 }
 
+fn in_local_zone(unix_seconds: i64) -> OffsetDateTime {
+    let at = OffsetDateTime::from_unix_timestamp(unix_seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH);
+    at.to_offset(UtcOffset::local_offset_at(at).unwrap_or(UtcOffset::UTC))
+}
+
+/// A local time to the second, with its zone: `2027-08-03 14:02:09 +02:00`.
+pub(crate) fn exact(unix_seconds: i64) -> String {
+    let format = format_description!(
+        "[year]-[month]-[day] [hour]:[minute]:[second] [offset_hour sign:mandatory]:[offset_minute]"
+    );
+    in_local_zone(unix_seconds).format(format).unwrap_or_default()
+}
+
+/// When the local clock last showed this minute of the day. Across a change of daylight saving time, that may be off by an hour.
+pub(crate) fn last_daily(minute_of_day: u16, now: i64) -> i64 {
+    let (hour, minute, second) = in_local_zone(now).to_hms();
+    let of_day = 3600 * i64::from(hour) + 60 * i64::from(minute) + i64::from(second);
+    now - (of_day - 60 * i64::from(minute_of_day)).rem_euclid(24 * 3600)
+}
+
 /// The time zone of [`local`] now: `UTC+01:00`.
 pub(crate) fn zone() -> String {
     let offset = UtcOffset::current_local_offset().unwrap_or(UtcOffset::UTC);

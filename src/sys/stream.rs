@@ -57,6 +57,37 @@ impl Command {
         written.map_err(|_| self.failed(format!("stopped before the end of its input: {}", running.errors())))
     }
 
+    /// Runs `self | next`, with what `write` writes as the input.
+    ///
+    /// # Errors
+    /// That of `write`, unless a program has ended before the input did.
+    pub(crate) fn feed_into(
+        &self,
+        next: &Command,
+        write: impl FnOnce(&mut dyn Write) -> Result<()>,
+        deadline: Deadline,
+    ) -> Result<()> {
+        let mut first = Running::new(self.spawn(Stdio::piped())?);
+        let (Some(stdin), Some(pipe)) = (first.child.stdin.take(), first.child.stdout.take()) else {
+            return Err(self.failed("has no input".to_owned()));
+        };
+        let mut second = Running::new(next.spawn(pipe.into())?);
+        if let Some(mut stdout) = second.child.stdout.take() {
+            std::thread::spawn(move || io::copy(&mut stdout, &mut io::sink()));
+        }
+        let mut input = io::BufWriter::with_capacity(CHUNK, stdin);
+        let written =
+            write(&mut input).and_then(|()| input.flush().map_err(|error| Error::os("writing to a pipe", error)));
+        let is_refused =
+            matches!(&written, Err(Error::Os { source, .. }) if source.kind() == io::ErrorKind::BrokenPipe);
+        drop(input.into_parts());
+        if written.is_ok() || is_refused {
+            second.finish(next, deadline)?;
+            first.finish(self, deadline)?;
+        }
+        written
+    }
+
     /// Starts a program that goes on until it is stopped, or until the value is dropped.
     ///
     /// # Errors
@@ -147,6 +178,10 @@ impl Running {
             return Ok(());
         }
         Err(command.failed(format!("failed with {status}: {}", self.errors())))
+    }
+
+    pub(crate) fn has_exited(&mut self) -> bool {
+        self.child.try_wait().is_ok_and(|status| status.is_some())
     }
 
     fn errors(&self) -> String {

@@ -35,6 +35,12 @@ pub(crate) use settings::CERTIFICATE;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Version(pub(crate) u32, pub(crate) u32, pub(crate) u32);
 
+impl Version {
+    pub(crate) fn series(self) -> (u32, u32) {
+        (self.0, self.1)
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Family {
     MariaDb,

@@ -111,6 +111,12 @@ impl GtidSet {
         GtidSet([(source, [interval].into_iter().collect())].into())
     }
 
+    /// The text of one set for each server and tag.
+    pub(crate) fn parts(&self) -> Vec<String> {
+        let part = |(source, numbers)| GtidSet(BTreeMap::from([(source, numbers)])).to_string();
+        self.0.clone().into_iter().map(part).collect()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

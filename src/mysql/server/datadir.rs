@@ -36,7 +36,7 @@ pub(crate) fn identity(datadir: &Path) -> Result<String> {
 
 /// Where backup tools note the position of their copy: binary log file, offset and GTIDs. The second name is that of MariaDB
 /// before 11.1, and of Percona's tool for MySQL.
-const BACKUP_NOTES: [&str; 2] = ["mariadb_backup_binlog_info", "xtrabackup_binlog_info"];
+pub(crate) const BACKUP_NOTES: [&str; 2] = ["mariadb_backup_binlog_info", "xtrabackup_binlog_info"];
 const LONGEST_NOTE: u64 = 1 << 20;
 
 /// What a backup tool has noted beside restored data.

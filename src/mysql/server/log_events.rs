@@ -1,6 +1,7 @@
 //! Lists the transactions in a binary log or relay log of either server family. Reads event headers, GTIDs and statements,
 //! never rows. SHOW BINLOG EVENTS would need another privilege, and locks the log.
 
+mod event;
 mod outline;
 mod sample;
 mod tagged;
@@ -9,23 +10,25 @@ use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};
 use std::ops::Range;
 use std::path::Path;
+use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::mysql::gtid::Position;
-use crate::mysql::gtid::mariadb::{Gtid, GtidList};
-use crate::mysql::gtid::mysql::GtidSet;
+use crate::mysql::gtid::mariadb::GtidList;
 use crate::mysql::state::Transaction;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
+pub(crate) use event::{Event, RowChange};
 pub(crate) use outline::{Outline, outline};
 
-const MAGIC: [u8; 4] = *b"\xfebin";
+pub(crate) const MAGIC: [u8; 4] = *b"\xfebin";
 /// Timestamp (4 bytes), type (1), server ID (4), length (4), offset of the next event (4), flags (2).
-const HEADER: usize = 19;
+pub(crate) const HEADER: usize = 19;
 /// How much of an event is read.
 const PREFIX: usize = 4096;
 
 const QUERY: u8 = 2;
+const STOP: u8 = 3;
 const MYSQL_GTID: u8 = 33;
 const MYSQL_ANONYMOUS_GTID: u8 = 34;
 const MYSQL_TAGGED_GTID: u8 = 42;
@@ -93,6 +96,44 @@ pub(crate) fn gtid_list(path: &Path, deadline: Deadline) -> Result<GtidList> {
         }
     };
     read().map_err(|error| Error::file("cannot read", path, error))
+}
+
+/// When the server started, if this is the first file that it wrote then. Seconds since 1970.
+pub(crate) fn startup_time(path: &Path, deadline: Deadline) -> Result<Option<i64>> {
+    /// In the format description, after the versions of the log (2 bytes) and of the server (50).
+    const CREATED: usize = HEADER + 52;
+    let read = || -> io::Result<u32> {
+        let mut reader = Reader::open(path, 0, deadline)?;
+        reader.offset = reader.file.seek(SeekFrom::Start(MAGIC.len() as u64))?;
+        let created = reader.event()?.and_then(|description| description.field(CREATED));
+        Ok(u32::from_le_bytes(created.ok_or(ErrorKind::UnexpectedEof)?))
+    };
+    let created = read().map_err(|error| Error::file("cannot read", path, error))?;
+    Ok((created > 0).then_some(created.into()))
+}
+
+/// Writes the events at these offsets to a new file, behind the format description that the binlog tools need.
+pub(crate) fn extract(path: &Path, events: Range<u64>, target: &Path) -> Result<()> {
+    let copy = || -> io::Result<()> {
+        let mut reader = Reader::open(path, 0, Deadline::after(Duration::from_secs(60)))?;
+        let mut to = files::create_private(target)?;
+        for part in [0..reader.offset, events] {
+            reader.file.seek(SeekFrom::Start(part.start))?;
+            io::copy(&mut reader.file.by_ref().take(part.end - part.start), &mut to)?;
+        }
+        to.sync_all()
+    };
+    copy().map_err(|error| Error::file("cannot write", target, error))
+}
+
+pub(crate) fn ends_with_shutdown(path: &Path, deadline: Deadline) -> Result<bool> {
+    let failed = |error| Error::file("cannot read", path, error);
+    let mut reader = Reader::open(path, 0, deadline).map_err(failed)?;
+    let mut last = None;
+    while let Some(event) = reader.event().map_err(failed)? {
+        last = Some(event.kind());
+    }
+    Ok(last == Some(STOP))
 }
 
 struct Reader {
@@ -174,95 +215,13 @@ impl Reader {
     }
 }
 
-struct Event {
-    offset: u64,
-    /// At least the header.
-    bytes: Vec<u8>,
-}
-
-impl Event {
-    fn field<const N: usize>(&self, at: usize) -> Option<[u8; N]> {
-        self.bytes.get(at..)?.first_chunk().copied()
-    }
-
-    fn kind(&self) -> u8 {
-        self.bytes[4]
-    }
-
-    fn length(&self) -> u32 {
-        self.field(9).map_or(0, u32::from_le_bytes)
-    }
-
-    /// The transaction that this event starts.
-    fn transaction(&self) -> Option<Transaction> {
-        let server_id = u32::from_le_bytes(self.field(5)?);
-        let gtid = match self.kind() {
-            MARIADB_GTID => Position::from(GtidList::from_iter([Gtid {
-                sequence: u64::from_le_bytes(self.field(HEADER)?),
-                domain: u32::from_le_bytes(self.field(HEADER + 8)?),
-                server: server_id,
-            }])),
-            MYSQL_GTID => Position::from(GtidSet::single(
-                u128::from_be_bytes(self.field(HEADER + 1)?),
-                None,
-                u64::from_le_bytes(self.field(HEADER + 17)?),
-            )),
-            MYSQL_TAGGED_GTID => Position::from(tagged::gtid(&self.bytes[HEADER..]).unwrap_or_default()),
-            MYSQL_ANONYMOUS_GTID => Position::default(),
-            _ => return None,
-        };
-        Some(Transaction {
-            gtid,
-            server_id,
-            offset: self.offset,
-            ..Transaction::default()
-        })
-    }
-
-    /// A GTID list event has a count (28 bits, then 4 flags), and 16 bytes for each GTID.
-    fn gtid_list(&self) -> Option<GtidList> {
-        let count = u32::from_le_bytes(self.field(HEADER)?) & 0x0fff_ffff;
-        let gtid = |index: usize| {
-            let at = HEADER + 4 + 16 * index;
-            Some(Gtid {
-                domain: u32::from_le_bytes(self.field(at)?),
-                server: u32::from_le_bytes(self.field(at + 4)?),
-                sequence: u64::from_le_bytes(self.field(at + 8)?),
-            })
-        };
-        (0..count as usize).map(gtid).collect()
-    }
-
-    /// A query event has 13 fixed bytes, session variables, the schema with a NUL, and the statement.
-    fn statement(&self) -> Option<String> {
-        if self.kind() != QUERY {
-            return None;
-        }
-        let [schema] = self.field(HEADER + 8)?;
-        let variables = u16::from_le_bytes(self.field(HEADER + 11)?);
-        let start = HEADER + 13 + usize::from(variables) + usize::from(schema) + 1;
-        Some(String::from_utf8_lossy(self.without_checksum().get(start..)?).into_owned())
-    }
-
-    fn without_checksum(&self) -> &[u8] {
-        let (content, checksum) = self.bytes.split_at(self.bytes.len() - 4);
-        let mut crc = flate2::Crc::new();
-        crc.update(content);
-        if checksum == crc.sum().to_le_bytes() {
-            content
-        } else {
-            &self.bytes
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn reading_from_any_offset_finds_exactly_the_later_transactions() {
-        let deadline = Deadline::after(std::time::Duration::from_secs(600));
+        let deadline = Deadline::after(Duration::from_secs(600));
         for name in ["mariadb-10.11.bin", "mysql-9.7.bin"] {
             let path = Path::new(env!("CARGO_MANIFEST_DIR"))
                 .join("tests/fixtures/binlog")

@@ -69,24 +69,28 @@ pub(crate) fn count_rows(config: &Config, family: Family, log: &[u8], limit: Dur
 }
 
 pub(super) fn tool(config: &Config, family: Family) -> Result<Command> {
-    let tool = match family {
+    Ok(program(config, binlog_tool(family))?.args(["--base64-output=decode-rows", "--verbose"]))
+}
+
+pub(crate) fn binlog_tool(family: Family) -> &'static str {
+    match family {
         Family::MariaDb => "mariadb-binlog",
         Family::MySql => "mysqlbinlog",
-    };
+    }
+}
+
+/// One of the server's client programs, under its account and without option files.
+pub(crate) fn program(config: &Config, name: &str) -> Result<Command> {
     // The one on the PATH may belong to another installation.
-    let beside = daemon::binary(config)?.with_file_name(tool);
-    let tool = if beside.exists() {
+    let beside = daemon::binary(config)?.with_file_name(name);
+    let program = if beside.exists() {
         beside.display().to_string()
     } else {
-        tool.to_owned()
+        name.to_owned()
     };
-    let command = Command::new(tool).args([
-        // It must be the first.
-        "--no-defaults",
-        "--base64-output=decode-rows",
-        "--verbose",
-    ]);
-    Ok(command.under(&daemon::account(config)?))
+    Ok(Command::new(program)
+        .args(["--no-defaults"])
+        .under(&daemon::account(config)?))
 }
 
 fn decode(command: &Command, input: &[u8], limit: Duration) -> Result<String> {

@@ -5,15 +5,10 @@ use std::io::{self, Seek, SeekFrom};
 use std::path::Path;
 
 use super::sample::Sample;
-use super::{Event, HEADER, Reader};
+use super::{Event, Reader, RowChange};
 use crate::error::{Error, Result};
 use crate::mysql::gtid::Position;
 use crate::sys::deadline::Deadline;
-
-const TABLE_MAP: u8 = 19;
-/// Row events in all their versions, MariaDB's compressed ones included.
-const INSERTS: [u8; 4] = [23, 30, 166, 169];
-const UPDATES_AND_DELETES: [u8; 9] = [24, 25, 31, 32, 39, 167, 168, 170, 171];
 
 /// Table map events and row events name their table by this number.
 type TableId = [u8; 6];
@@ -55,15 +50,14 @@ pub(crate) fn outline(
 
 impl Outline {
     fn add(&mut self, event: &Event) {
-        let Some(table) = event.field(HEADER) else { return };
-        let searches_rows = UPDATES_AND_DELETES.contains(&event.kind());
-        if searches_rows || INSERTS.contains(&event.kind()) {
-            self.searches_rows |= searches_rows;
+        let Some(table) = event.table_id() else { return };
+        if let Some(change) = event.row_change() {
+            self.searches_rows |= change != RowChange::Insert;
             *self.bytes.entry(table).or_default() += u64::from(event.length());
             self.sample.add_rows(event);
-        } else if event.kind() == TABLE_MAP {
+        } else if let Some(name) = event.table_name() {
             self.sample.add_table_map(event);
-            self.names.extend(table_name(event).map(|name| (table, name)));
+            self.names.insert(table, name);
         } else if self.statement.is_none() {
             self.statement = event.statement().filter(|statement| statement != "BEGIN");
         }
@@ -78,16 +72,4 @@ impl Outline {
         let (table, _) = self.bytes.iter().max_by_key(|(_, bytes)| **bytes)?;
         self.names.get(table)
     }
-}
-
-/// After the table ID and two bytes of flags come schema and table, each with a length byte before it and a NUL after it.
-fn table_name(event: &Event) -> Option<(String, String)> {
-    let name_at = |at: usize| {
-        let [length] = event.field(at)?;
-        event.bytes.get(at + 1..=at + usize::from(length))
-    };
-    let schema = name_at(HEADER + 8)?;
-    let table = name_at(HEADER + 8 + schema.len() + 2)?;
-    let text = |name| String::from_utf8_lossy(name).into_owned();
-    Some((text(schema), text(table)))
 }

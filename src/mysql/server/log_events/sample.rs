@@ -5,16 +5,14 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use super::{BOOKKEEPING, Event, HEADER, Reader};
+use super::event::{END_OF_STATEMENT, ROW_FLAGS};
+use super::{BOOKKEEPING, Event, Reader};
 use crate::sys::deadline::Deadline;
 
 /// The sample ends with the row event that reaches this size.
 const ENOUGH: u64 = 64 << 10;
 /// A larger sample is not read.
 const LARGEST: u64 = 2 << 20;
-/// A row event's flags follow its table ID.
-const FLAGS: usize = HEADER + 6;
-const END_OF_STATEMENT: u8 = 1;
 
 #[derive(Debug, Default)]
 pub(crate) struct Sample {
@@ -66,7 +64,7 @@ impl Sample {
                 .get_ref()
                 .read_exact_at(&mut log[last_event..], part.start)?;
         }
-        *log.get_mut(last_event + FLAGS).ok_or(io::ErrorKind::InvalidData)? |= END_OF_STATEMENT;
+        *log.get_mut(last_event + ROW_FLAGS).ok_or(io::ErrorKind::InvalidData)? |= END_OF_STATEMENT;
         Ok(log)
     }
 }

@@ -1,0 +1,76 @@
+//! Reads a server's binary log over the replication protocol. It never acknowledges a transaction.
+
+use mysql::binlog::BinlogVersion;
+use mysql::{BinlogDumpFlags, BinlogRequest, BinlogStream};
+
+use super::errors::classify;
+use super::{Address, Connection, quote};
+use crate::error::{Error, Result};
+use crate::mysql::gtid::mariadb::GtidList;
+use crate::mysql::gtid::mysql::GtidSet;
+
+const DOING: &str = "reading the binary log";
+/// Asks MariaDB for the statements behind row events.
+const MARIADB_ANNOTATIONS: BinlogDumpFlags = BinlogDumpFlags::from_bits_retain(2);
+
+/// What the server does at the end of its binary log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AtEnd {
+    /// It sends a heartbeat event every second.
+    Wait,
+    Stop,
+}
+
+pub(crate) struct Dump {
+    stream: BinlogStream,
+    address: Address,
+}
+
+/// Where a dump begins: after these transactions.
+pub(crate) enum After<'a> {
+    MariaDb(&'a GtidList),
+    MySql(&'a GtidSet),
+}
+
+impl Connection {
+    /// The server ends any other dump that has this `server_id`.
+    pub(crate) fn dump(mut self, after: &After<'_>, server_id: u32, at_end: AtEnd) -> Result<Dump> {
+        self.run("SET @master_heartbeat_period = 1000000000, @source_heartbeat_period = 1000000000")?;
+        let mut flags = BinlogDumpFlags::empty();
+        flags.set(BinlogDumpFlags::BINLOG_DUMP_NON_BLOCK, at_end == AtEnd::Stop);
+        let request = BinlogRequest::new(server_id).with_pos(4_u32);
+        let request = match after {
+            After::MariaDb(list) => {
+                self.run(format!(
+                    "SET @mariadb_slave_capability = 4, @slave_gtid_strict_mode = 1, @slave_connect_state = {}",
+                    quote(&list.to_string())
+                ))?;
+                request.with_flags(flags | MARIADB_ANNOTATIONS)
+            }
+            After::MySql(set) => {
+                let sids: std::io::Result<Vec<_>> = set.parts().iter().map(|part| part.parse()).collect();
+                let sids = sids.map_err(|error| Error::os("encoding a GTID set", error))?;
+                request.with_flags(flags).with_use_gtid(true).with_sids(sids)
+            }
+        };
+        let stream = self.driver.get_binlog_stream(request);
+        Ok(Dump {
+            stream: stream.map_err(|error| classify(error, DOING, &self.address))?,
+            address: self.address,
+        })
+    }
+}
+
+impl Dump {
+    /// The bytes of the next event; none at the end.
+    pub(crate) fn next(&mut self) -> Result<Option<Vec<u8>>> {
+        let Some(event) = self.stream.next() else {
+            return Ok(None);
+        };
+        let event = event.map_err(|error| classify(error, DOING, &self.address))?;
+        let mut bytes = Vec::new();
+        let written = event.write(BinlogVersion::Version4, &mut bytes);
+        written.map_err(|error| Error::os(DOING, error))?;
+        Ok(Some(bytes))
+    }
+}

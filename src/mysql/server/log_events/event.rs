@@ -1,0 +1,206 @@
+//! The fields of one event.
+
+use super::{HEADER, MARIADB_GTID, MYSQL_ANONYMOUS_GTID, MYSQL_GTID, MYSQL_TAGGED_GTID, QUERY, tagged};
+use crate::mysql::gtid::Position;
+use crate::mysql::gtid::mariadb::{Gtid, GtidList};
+use crate::mysql::gtid::mysql::GtidSet;
+use crate::mysql::state::Transaction;
+
+const TABLE_MAP: u8 = 19;
+const MYSQL_ROWS_QUERY: u8 = 29;
+const MARIADB_ANNOTATION: u8 = 160;
+/// A row event's flags follow its table ID.
+pub(super) const ROW_FLAGS: usize = HEADER + 6;
+pub(super) const END_OF_STATEMENT: u8 = 1;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RowChange {
+    Insert,
+    Update,
+    Delete,
+}
+
+pub(crate) struct Event {
+    pub(super) offset: u64,
+    /// At least the header.
+    pub(super) bytes: Vec<u8>,
+}
+
+impl Event {
+    /// `bytes` has at least a header.
+    pub(crate) fn whole(bytes: Vec<u8>) -> Event {
+        Event { offset: 0, bytes }
+    }
+
+    pub(crate) fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// The GTID of the transaction that this event starts.
+    pub(crate) fn gtid(&self) -> Option<Position> {
+        Some(self.transaction()?.gtid)
+    }
+
+    /// For a GTID event, in seconds since 1970. MariaDB logs only when the transaction's last statement began.
+    pub(crate) fn commit_time(&self) -> i64 {
+        const HAS_ORIGINAL: i64 = 1 << 55;
+        if self.kind() != MYSQL_GTID {
+            return self.field(0).map_or(0, u32::from_le_bytes).into();
+        }
+        // After the GTID and the logical clock come the microseconds of this server's commit, and of the first server's.
+        let time_at = |at| {
+            self.field(at)
+                .map_or(0, |[a, b, c, d, e, f, g]| i64::from_le_bytes([a, b, c, d, e, f, g, 0]))
+        };
+        let own = time_at(HEADER + 42);
+        let first = if own & HAS_ORIGINAL == 0 {
+            own
+        } else {
+            time_at(HEADER + 49)
+        };
+        first / 1_000_000
+    }
+
+    pub(crate) fn field<const N: usize>(&self, at: usize) -> Option<[u8; N]> {
+        self.bytes.get(at..)?.first_chunk().copied()
+    }
+
+    pub(crate) fn kind(&self) -> u8 {
+        self.bytes[4]
+    }
+
+    pub(super) fn length(&self) -> u32 {
+        self.field(9).map_or(0, u32::from_le_bytes)
+    }
+
+    /// The transaction that this event starts.
+    pub(super) fn transaction(&self) -> Option<Transaction> {
+        let server_id = u32::from_le_bytes(self.field(5)?);
+        let gtid = match self.kind() {
+            MARIADB_GTID => Position::from(GtidList::from_iter([Gtid {
+                sequence: u64::from_le_bytes(self.field(HEADER)?),
+                domain: u32::from_le_bytes(self.field(HEADER + 8)?),
+                server: server_id,
+            }])),
+            MYSQL_GTID => Position::from(GtidSet::single(
+                u128::from_be_bytes(self.field(HEADER + 1)?),
+                None,
+                u64::from_le_bytes(self.field(HEADER + 17)?),
+            )),
+            MYSQL_TAGGED_GTID => Position::from(tagged::gtid(&self.bytes[HEADER..]).unwrap_or_default()),
+            MYSQL_ANONYMOUS_GTID => Position::default(),
+            _ => return None,
+        };
+        Some(Transaction {
+            gtid,
+            server_id,
+            offset: self.offset,
+            ..Transaction::default()
+        })
+    }
+
+    /// A GTID list event has a count (28 bits, then 4 flags), and 16 bytes for each GTID.
+    pub(super) fn gtid_list(&self) -> Option<GtidList> {
+        let count = u32::from_le_bytes(self.field(HEADER)?) & 0x0fff_ffff;
+        let gtid = |index: usize| {
+            let at = HEADER + 4 + 16 * index;
+            Some(Gtid {
+                domain: u32::from_le_bytes(self.field(at)?),
+                server: u32::from_le_bytes(self.field(at + 4)?),
+                sequence: u64::from_le_bytes(self.field(at + 8)?),
+            })
+        };
+        (0..count as usize).map(gtid).collect()
+    }
+
+    /// A query event has 13 fixed bytes, session variables, the schema with a NUL, and the statement.
+    pub(crate) fn statement(&self) -> Option<String> {
+        if self.kind() != QUERY {
+            return None;
+        }
+        let [schema] = self.field(HEADER + 8)?;
+        let variables = u16::from_le_bytes(self.field(HEADER + 11)?);
+        let start = HEADER + 13 + usize::from(variables) + usize::from(schema) + 1;
+        Some(String::from_utf8_lossy(self.without_checksum().get(start..)?).into_owned())
+    }
+
+    /// The default schema of a query event.
+    pub(crate) fn schema(&self) -> Option<String> {
+        let [length] = self.field(HEADER + 8)?;
+        let start = HEADER + 13 + usize::from(u16::from_le_bytes(self.field(HEADER + 11)?));
+        Some(String::from_utf8_lossy(self.bytes.get(start..start + usize::from(length))?).into_owned())
+    }
+
+    /// The statement behind the row events that follow, if the server logs it.
+    pub(crate) fn annotation(&self) -> Option<String> {
+        let start = match self.kind() {
+            MARIADB_ANNOTATION => HEADER,
+            MYSQL_ROWS_QUERY => HEADER + 1,
+            _ => return None,
+        };
+        Some(String::from_utf8_lossy(self.without_checksum().get(start..)?).into_owned())
+    }
+
+    /// Table map events and row events name their table by this number.
+    pub(crate) fn table_id(&self) -> Option<[u8; 6]> {
+        self.field(HEADER)
+    }
+
+    /// Schema and table of a table map event. Each has a length byte before it and a NUL after it.
+    pub(crate) fn table_name(&self) -> Option<(String, String)> {
+        if self.kind() != TABLE_MAP {
+            return None;
+        }
+        let name_at = |at: usize| {
+            let [length] = self.field(at)?;
+            self.bytes.get(at + 1..=at + usize::from(length))
+        };
+        let schema = name_at(HEADER + 8)?;
+        let table = name_at(HEADER + 8 + schema.len() + 2)?;
+        let text = |name| String::from_utf8_lossy(name).into_owned();
+        Some((text(schema), text(table)))
+    }
+
+    /// For row events in all their versions, MariaDB's compressed ones included.
+    pub(crate) fn row_change(&self) -> Option<RowChange> {
+        match self.kind() {
+            23 | 30 | 166 | 169 => Some(RowChange::Insert),
+            24 | 31 | 39 | 167 | 170 => Some(RowChange::Update),
+            25 | 32 | 168 | 171 => Some(RowChange::Delete),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn has_valid_checksum(&self) -> bool {
+        let (content, checksum) = self.bytes.split_at(self.bytes.len() - 4);
+        checksum == crc(content)
+    }
+
+    /// For a row event.
+    pub(crate) fn ends_statement(&self) -> bool {
+        self.field(ROW_FLAGS)
+            .is_some_and(|[flags]| flags & END_OF_STATEMENT != 0)
+    }
+
+    /// Makes a row event the last one of its statement.
+    pub(crate) fn end_statement(&mut self) {
+        let had_checksum = self.has_valid_checksum();
+        if let Some(flags) = self.bytes.get_mut(ROW_FLAGS) {
+            *flags |= END_OF_STATEMENT;
+        }
+        if had_checksum {
+            self.bytes.truncate(self.bytes.len() - 4);
+            self.bytes.extend(crc(&self.bytes));
+        }
+    }
+
+    fn without_checksum(&self) -> &[u8] {
+        &self.bytes[..self.bytes.len() - if self.has_valid_checksum() { 4 } else { 0 }]
+    }
+}
+
+fn crc(bytes: &[u8]) -> [u8; 4] {
+    let mut crc = flate2::Crc::new();
+    crc.update(bytes);
+    crc.sum().to_le_bytes()
+}
