@@ -9,6 +9,7 @@ pub(crate) mod corosync;
 pub(crate) mod crm;
 mod failures;
 pub(crate) mod fencing;
+pub(crate) mod preference;
 mod published;
 pub(crate) mod readers;
 pub(crate) mod status;

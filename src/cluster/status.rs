@@ -56,6 +56,8 @@ pub(crate) struct Instance {
     pub(crate) managed: bool,
     /// Pacemaker could not stop it, and waits for a person.
     pub(crate) blocked: bool,
+    /// An action, such as its start, has not ended yet.
+    pub(crate) pending: bool,
     /// More than one where it is active several times.
     pub(crate) nodes: Vec<String>,
 }
@@ -186,6 +188,7 @@ fn instance(element: &Element) -> Instance {
         promoted: PROMOTED.contains(&element.text("role")),
         managed: element.text("managed") != "false",
         blocked: element.is_true("blocked"),
+        pending: element.get("pending").is_some(),
         nodes: nodes.collect(),
     }
 }

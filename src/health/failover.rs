@@ -5,9 +5,11 @@ use serde::{Deserialize, Serialize};
 use super::hooks;
 use super::service::{Service, is_up};
 use crate::cluster::configuration::Resource;
+use crate::cluster::preference::Preference;
 use crate::code::Code;
 use crate::context::{ClusterContext, PROMOTED, is_address};
 use crate::mysql::admin::overview::{Access, FailedAction, Member, Overview, Takeover};
+use crate::mysql::score;
 
 /// What happens if the primary is lost now, or what is about to happen if there is none.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,7 +71,11 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
             (Takeover::Refused(reason), _) => (Some(reason.to_string()), member.has(reason.code())),
             (Takeover::Safe | Takeover::Unproven, _) => (held_back(context, member), false),
         };
-        let mut score = context.score(node).max(member.next_score());
+        let mut score = context.score(node);
+        if score != Some(score::REPLICA_NEWER.into()) {
+            score = score.max(member.next_score());
+        }
+        score = with_preference(context, node, score);
         if !banned_dependents(context, node).is_empty() {
             score = score.min(Some(1));
         }
@@ -84,6 +90,15 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
     }
     candidates.sort_by_key(|candidate| std::cmp::Reverse(candidate.score));
     candidates
+}
+
+/// The score with which Pacemaker ranks a node whose agent has set this one.
+pub(crate) fn with_preference(context: &ClusterContext, node: &str, score: Option<i64>) -> Option<i64> {
+    let is_preferred = Preference::of(&context.configuration, &context.resource.id, node) == Preference::Prefer;
+    score.map(|own| match is_preferred && own >= score::REPLICA_LAGGING.into() {
+        true => own + i64::from(score::PREFERENCE),
+        false => own,
+    })
 }
 
 fn is_serving(context: &ClusterContext, overview: &Overview, node: &str) -> bool {
@@ -106,6 +121,8 @@ fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
         "Pacemaker does not manage its server"
     } else if has_target_role(&context.resource, &["stopped", "unpromoted", "slave"]) {
         "the resource's target-role prevents promotions"
+    } else if Preference::of(&context.configuration, &context.resource.id, node) == Preference::Never {
+        "it is excluded from promotion (see baton promotion)"
     } else if is_banned(context, node) {
         "a location constraint bans the primary from it"
     } else if let Some(address) = banned_dependents(context, node).into_iter().find(is_address) {

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::switchover::{self, carry_out, drain, plan};
+use super::switchover::{self, OldPrimary, carry_out, drain, plan};
 use super::{Answer, peer};
 use crate::cluster::topology::Topology;
 use crate::code::Code;
@@ -29,6 +29,8 @@ const SETTLE: Duration = Duration::from_secs(6);
 pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
     context.require(node)?;
     if context.is_paused(node) {
+        // An automatic rebuild would end its own standby.
+        context.put_in_standby(node, Standby::UntilEnded)?;
         output::say(&format!("{node} is already in standby."));
         return Ok(Health::Fine);
     }
@@ -84,7 +86,7 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
         return Ok(Health::Degraded);
     }
     if context.needs_switchover(node) {
-        match plan(context, None)? {
+        match plan(context, None, OldPrimary::Stops)? {
             Answer::No(reason) => {
                 output::say_wrapped("", &reason);
                 return Ok(Health::Degraded);
@@ -102,8 +104,12 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
 
 /// Pauses a node, and waits until its server has stopped.
 pub(crate) fn pause_now(context: &mut ClusterContext, node: &str) -> Result<()> {
+    pause_as(context, node, Standby::UntilEnded)
+}
+
+pub(super) fn pause_as(context: &mut ClusterContext, node: &str, standby: Standby) -> Result<()> {
     context.require_service(node)?;
-    context.put_in_standby(node, Standby::UntilEnded)?;
+    context.put_in_standby(node, standby)?;
     context.wait_until(&format!("shutdown of the server on {node}"), STOP, |context| {
         Ok((!context.runs_on(&context.resource.id, node)).then_some(()))
     })
@@ -274,7 +280,7 @@ pub(crate) fn handover(limit: Duration) -> Result<Health> {
         if context.primary().as_ref() != Some(&context.own_name) {
             continue;
         }
-        match switchover::plan(&context, None) {
+        match switchover::plan(&context, None, OldPrimary::Stops) {
             Ok(Answer::Yes(plan)) => drop(carry_out(&mut context, &plan)),
             Ok(Answer::No(reason)) => output::say(&reason),
             Err(error) => output::say(&error.to_string()),

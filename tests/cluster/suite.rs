@@ -43,6 +43,11 @@ pub(crate) fn run() -> ExitCode {
             }));
         }
     }
+    tests.push(trial(
+        "upgrade::mysql_8_0_to_8_4".to_owned(),
+        Tier::Release,
+        move |name| in_own_lab(name, three(Flavour::MySql80), upgrades::to_mysql_8_4),
+    ));
     libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
 }
 

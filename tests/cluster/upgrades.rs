@@ -78,3 +78,28 @@ pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
     }
     fixture.check(scenarios::named("upgrade-pair")?)
 }
+
+/// A rolling upgrade of the database server, from the lab's MySQL 8.0.
+pub(crate) fn to_mysql_8_4(screen: &Screen, lab: &Lab) -> Result<()> {
+    let programs = lab::output(lab.script("tests/setup", &["mysql", "8.4"]))?;
+    let archive = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
+    let mut tar = lab::program("tar");
+    tar.args(["--create", "--exclude=*.a", "--file"]).arg(archive.path());
+    tar.args([
+        "--directory",
+        programs.trim().trim_end_matches("/bin"),
+        "lib",
+        "share/mysql",
+    ]);
+    tar.args(["mysqld", "mysql", "mysqlbinlog", "my_print_defaults"].map(|name| format!("bin/{name}")));
+    lab::output(tar)?;
+    let mut fixture = Fixture::set_up(screen, lab, crate::fixture::Timing::Default)?;
+    for node in lab.nodes() {
+        lab.feed(
+            node,
+            "mkdir /root/conda && tar --extract --directory /root/conda",
+            archive.path(),
+        )?;
+    }
+    fixture.check(scenarios::named("server-upgraded-node-by-node")?)
+}

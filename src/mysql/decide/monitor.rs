@@ -4,7 +4,7 @@ use super::connectivity::Connectivity;
 use super::reason::Reason;
 use super::score;
 use crate::mysql::config::Policy;
-use crate::mysql::state::{Answer, Disk, Epoch, Link, Record, Role, Seen, Server, Thread};
+use crate::mysql::state::{Answer, Disk, Epoch, Link, Record, Role, Seen, Series, Server, Thread};
 use crate::ocf::OcfCode;
 
 /// What becomes of this node's promotion score.
@@ -107,10 +107,18 @@ pub(crate) struct View<'a> {
 pub(crate) fn report(view: View<'_>) -> Verdict {
     let mistake = view.mistake.map(|mistake| Reason::Mistake(mistake.to_owned()));
     let (connectivity, server) = (view.connectivity, view.seen.server());
+    let series = view.record.series;
     let mut verdict = judge(view);
     if verdict.works() {
         verdict = connectivity.adjust(verdict, server);
         verdict.reason = verdict.reason.or(mistake);
+    }
+    if verdict.score == Score::Set(score::REPLICA_ACKNOWLEDGING) {
+        match series {
+            Some(Series::Older) => verdict.score = Score::Set(score::REPLICA_OLDER),
+            Some(Series::Newer) => verdict.score = Score::Set(score::REPLICA_NEWER),
+            None => {}
+        }
     }
     verdict
 }

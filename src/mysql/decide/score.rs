@@ -8,6 +8,10 @@
 use std::time::Duration;
 
 pub(crate) const PRIMARY: u32 = 100_000;
+/// A semi-sync replica of an older release series than its primary's, and one of a newer. A server cannot be relied on to
+/// replicate from a newer series.
+pub(crate) const REPLICA_OLDER: u32 = 60_000;
+pub(crate) const REPLICA_NEWER: u32 = 40_000;
 pub(crate) const REPLICA_ACKNOWLEDGING: u32 = 50_000;
 /// The primary, and a semi-sync replica, on a node that fails the connectivity check while another one passes it.
 pub(crate) const PRIMARY_CUT_OFF: u32 = 30_000;
@@ -30,6 +34,8 @@ pub(crate) const REPLICA_STOPPED: u32 = 750;
 pub(crate) const LAST_RESORT: u32 = 500;
 /// The pre-promote hook vetoed this node's last promotion. Each veto in a row subtracts one, so that vetoed nodes take turns.
 const VETOED: u32 = 700;
+/// What `baton promotion NODE prefer` adds to a score from [`REPLICA_LAGGING`] on. It bridges no gap.
+pub(crate) const PREFERENCE: u32 = 100;
 /// How long a vetoed node is no candidate. Otherwise Pacemaker would retry it after every monitor.
 const VETO_PAUSE: Duration = Duration::from_secs(10);
 

@@ -4,20 +4,21 @@
 //! the agents set theirs again, whatever happens to this command.
 
 pub(crate) mod drain;
+mod obstacles;
 mod watch;
 
 use std::time::{Duration, Instant};
 
+use self::obstacles::{obstacle, older_follower};
 use self::watch::{Progress, Watch};
 use super::Answer;
-use crate::cluster::configuration::PROMOTED;
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
-use crate::health::failover::{Candidate, candidates};
+use crate::health::failover::{candidates, with_preference};
 use crate::health::problems::Problem;
 use crate::health::summary::{Summary, summarize};
-use crate::mysql::admin::overview::{Access, FailedAction, Overview};
+use crate::mysql::admin::overview::{FailedAction, Overview};
 use crate::mysql::history::{self, Promotion, REQUEST_LASTS};
 use crate::output::{self, confirm};
 use crate::sys::deadline::Deadline;
@@ -40,13 +41,20 @@ pub(crate) struct Plan {
     followers: Vec<String>,
 }
 
+/// What becomes of the primary's server after the move.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OldPrimary {
+    Replicates,
+    Stops,
+}
+
 pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: bool, yes: bool) -> Result<Health> {
     if !context.topology().has_switchover() {
         output::say("Both nodes are primaries. To move clients away from one: baton standby NODE");
         return Ok(Health::Degraded);
     }
     context.settle()?;
-    let plan = match plan(context, wanted)? {
+    let plan = match plan(context, wanted, OldPrimary::Replicates)? {
         Answer::Yes(plan) => plan,
         Answer::No(reason) => {
             output::say_wrapped("", &reason);
@@ -74,7 +82,7 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: b
     }
     // The confirmation may have taken a long time.
     context.settle()?;
-    match self::plan(context, Some(&plan.to))? {
+    match self::plan(context, Some(&plan.to), OldPrimary::Replicates)? {
         Answer::Yes(now) if now.from == plan.from => carry_out(context, &now),
         _ => {
             output::say("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
@@ -84,7 +92,7 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, dry_run: b
 }
 
 /// Checks that the target would be promoted, and that the other nodes can replicate from it.
-pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>) -> Result<Answer<Plan>> {
+pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>, old: OldPrimary) -> Result<Answer<Plan>> {
     context.status()?;
     let overview = context.overview()?;
     let summary = summarize(context, &overview);
@@ -104,13 +112,15 @@ pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>) -> Result<Ans
     }
     let mut targets = context.nodes();
     targets.retain(|node| *node != from && wanted.is_none_or(|wanted| wanted == node));
-    targets.sort_by_key(|node| std::cmp::Reverse(context.score(node)));
+    targets.sort_by_key(|node| std::cmp::Reverse(with_preference(context, node, context.score(node))));
     // Unlike in a failover, the old primary takes part in the proof.
     let candidates = candidates(context, &overview, &[]);
     let mut refusals = Vec::new();
     for to in targets {
         let candidate = candidates.iter().find(|candidate| candidate.node == to);
-        if let Some(obstacle) = obstacle(context, &overview, &to, candidate) {
+        let stopping = (old == OldPrimary::Stops).then_some(from.as_str());
+        let found = obstacle(context, &overview, &to, candidate);
+        if let Some(obstacle) = found.or_else(|| older_follower(&overview, &to, stopping)) {
             refusals.push(format!("{to} cannot be promoted: {obstacle}"));
             continue;
         }
@@ -129,54 +139,6 @@ pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>) -> Result<Ans
         return refuse(format!("There is no node other than {from}"));
     }
     refuse(refusals.join(". "))
-}
-
-fn obstacle(
-    context: &ClusterContext,
-    overview: &Overview,
-    node: &str,
-    candidate: Option<&Candidate>,
-) -> Option<String> {
-    let Some(member) = overview.member(node).filter(|_| context.is_ready(node)) else {
-        return Some("it is offline or in standby".to_owned());
-    };
-    if context.has_left(node) {
-        return Some("it is shutting down".to_owned());
-    }
-    if let Some(id) = forbidding_constraint(context, node) {
-        return Some(format!(
-            "the constraint {id} forbids that (to remove it: crm configure delete {id})"
-        ));
-    }
-    if let Access::Denied(error) | Access::Failed(_, error) = &member.access {
-        return Some(format!("the other nodes cannot log in there to replicate ({error})"));
-    }
-    if let Some(obstacle) = candidate.and_then(|candidate| candidate.obstacle.clone()) {
-        return Some(obstacle);
-    }
-    // A failover would use such a node as a last resort, but the highest score must not override its agent.
-    if candidate.is_none() || member.needs_rebuild() || context.score(node).is_none_or(|score| score < 0) {
-        let reason = member.condition.as_ref().map(|condition| condition.reason.clone());
-        return reason.or_else(|| Some("it has no promotion score yet; see `baton explain`".to_owned()));
-    }
-    let (follower, purged) = overview.stranded_by(node)?;
-    Some(format!(
-        "it has purged binary logs that {follower} still needs (up to {purged}); wait until {follower} has caught up"
-    ))
-}
-
-/// A location constraint that bans the promotion of this node, or keeps the primary where it is, as `crm resource move` leaves one.
-fn forbidding_constraint<'a>(context: &'a ClusterContext, node: &str) -> Option<&'a str> {
-    let mut constraints = context.configuration.constraints().iter();
-    let found = constraints.find(|it| {
-        let forbids = match it.text("score") {
-            "-INFINITY" => it.text("node") == node,
-            "INFINITY" | "+INFINITY" => context.is_primary(it.text("node")),
-            _ => false,
-        };
-        forbids && context.resource.is_called(it.text("rsc")) && PROMOTED.contains(&it.text("role"))
-    });
-    found.map(|constraint| constraint.text("id"))
 }
 
 fn remarks(summary: &Summary, overview: &Overview, to: &str) -> Vec<String> {

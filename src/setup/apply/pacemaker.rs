@@ -302,7 +302,10 @@ pub(super) fn delete_node(node: &str) -> Result<()> {
 
 pub(super) fn delete_node_resources(node: &str) -> Result<()> {
     delete_fence_devices(|device| device.only_node() == Some(node))?;
-    delete(&format!("/cib/configuration/constraints/rsc_location[@node='{node}']"))
+    let is_preferred = format!("contains(@id, '-promotion-prefer-') and rule/expression/@value='{node}'");
+    delete(&format!(
+        "/cib/configuration/constraints/rsc_location[@node='{node}' or ({is_preferred})]"
+    ))
 }
 
 pub(super) fn remove_manual_fencing() -> Result<()> {

@@ -93,7 +93,7 @@ impl Host<'_> {
     /// Only such a node's attribute is current, because its monitor runs.
     fn could_serve(&self, cib: &Configuration, node: &str) -> bool {
         let (name, least) = if self.context.promotable {
-            (format!("master-{}", self.instance()), score::REPLICA_ACKNOWLEDGING)
+            (format!("master-{}", self.instance()), score::REPLICA_NEWER)
         } else {
             (writable_attribute(self.instance()), 1)
         };

@@ -10,7 +10,7 @@ use crate::mysql::decide::follow::{Following, follow, lacks_position};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::Database;
-use crate::mysql::state::{Damage, Epoch, Record, Request, Server, Thread};
+use crate::mysql::state::{Damage, Epoch, Record, Request, Series, Server, Thread};
 use crate::ocf::log;
 
 /// How long the applier may take for what the primary lacks. What is left after that is compared.
@@ -31,10 +31,7 @@ pub(crate) fn run(resource: &Resource<'_>, primary: &str, epoch: Option<&Epoch>)
         return quarantine(resource, reason, epoch);
     }
     if follows(resource, &server, primary) && !record.quarantined {
-        let own = record.own_transactions.clone();
-        let own = own.unwrap_or_else(|| server.own_transactions());
-        resource.remember(|record| remember_following(record, own, epoch))?;
-        return Ok(None);
+        return keep_following(resource, &server, &record, primary, epoch).map(|()| None);
     }
     // Asked before anything is stopped: where no primary serves, this replica must keep its threads.
     let theirs = serving(resource, primary)?;
@@ -83,10 +80,32 @@ pub(crate) fn run(resource: &Resource<'_>, primary: &str, epoch: Option<&Epoch>)
     log::phase("change source", || {
         change_source(resource, database.as_mut(), &server, primary, epoch.zip(number))
     })?;
-    resource.remember(|record| remember_following(record, server.own_transactions(), epoch))?;
+    resource.remember(|record| {
+        remember_following(record, server.own_transactions(), epoch);
+        record.series = Series::of(&server.version, &theirs.version);
+    })?;
     log::info(&format!("following {primary} from {}", server.gtids.resume_position()));
     number.map_or(Ok(()), |number| acknowledge::publish(resource, Request::Number(number)))?;
     Ok(None)
+}
+
+fn keep_following(
+    resource: &Resource<'_>,
+    server: &Server,
+    record: &Record,
+    primary: &str,
+    epoch: Option<&Epoch>,
+) -> Result<()> {
+    let own = record.own_transactions.clone();
+    let own = own.unwrap_or_else(|| server.own_transactions());
+    resource.remember(|record| remember_following(record, own, epoch))?;
+    // The primary may have been upgraded and promoted again.
+    if record.series.is_some()
+        && let Ok(theirs) = serving(resource, primary)
+    {
+        resource.remember(|record| record.series = Series::of(&server.version, &theirs.version))?;
+    }
+    Ok(())
 }
 
 /// Whether the server replicates from `primary` already.
@@ -223,6 +242,7 @@ fn remember_following(record: &mut Record, own_transactions: Position, epoch: Op
     record.quarantined = false;
     record.damage = None;
     record.primary_binlog = None;
+    record.demoted_at = Position::default();
     record.generation = epoch.map_or(0, |epoch| epoch.generation);
     record.awaits_successor_of = 0;
     record.own_transactions = Some(own_transactions);

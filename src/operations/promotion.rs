@@ -1,0 +1,114 @@
+//! `baton promotion [NODE prefer|normal|never]`: which nodes may become primary.
+
+use quick_xml::escape::escape;
+
+use crate::cluster::preference::Preference;
+use crate::context::ClusterContext;
+use crate::error::Result;
+use crate::health::Health;
+use crate::mysql::score;
+use crate::output::{self, Consent};
+
+/// Pacemaker's attribute with a node's name.
+const NODE_NAME: &str = "#uname";
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// The node to change [default: list all nodes]
+    #[arg(requires = "preference")]
+    node: Option<String>,
+    /// Whether a failover or switchover may choose it
+    preference: Option<Preference>,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Health> {
+    if !context.topology().has_switchover() {
+        output::say("Both nodes are primaries, so neither is promoted. Nothing was changed.");
+        return Ok(Health::Degraded);
+    }
+    if let Some((node, wanted)) = options.node.as_deref().zip(options.preference) {
+        context.require(node)?;
+        if wanted == Preference::Never && !may_exclude(context, node, options.consent.yes)? {
+            return Ok(Health::Degraded);
+        }
+        set(context, node, wanted)?;
+        context.refresh()?;
+        if wanted == Preference::Prefer && !context.is_primary(node) {
+            output::say(&format!(
+                "The primary stays where it is. To move it: baton switchover {node}\n"
+            ));
+        }
+    }
+    let mut rows = vec![["NODE", "PROMOTION"].map(str::to_owned).to_vec()];
+    for node in context.nodes() {
+        let preference = preference(context, &node).name().to_owned();
+        rows.push(vec![node, preference]);
+    }
+    output::table(&rows);
+    Ok(Health::Fine)
+}
+
+fn preference(context: &ClusterContext, node: &str) -> Preference {
+    Preference::of(&context.configuration, &context.resource.id, node)
+}
+
+fn may_exclude(context: &mut ClusterContext, node: &str, yes: bool) -> Result<bool> {
+    let mut others = context.nodes();
+    others.retain(|other| other != node && preference(context, other) != Preference::Never);
+    if let [only] = &others[..]
+        && !context.is_primary(node)
+    {
+        output::say(&format!(
+            "Only {only} could be primary then, so there would be no failover."
+        ));
+        if !output::confirm("Continue?", yes)? {
+            return Ok(false);
+        }
+    }
+    context.settle()?;
+    // Pacemaker would demote a primary at once, without draining its clients.
+    let refusal = if others.is_empty() {
+        format!("{node} is the only node that may be primary.")
+    } else if context.is_primary(node) {
+        format!("{node} is primary: run `baton switchover` first.")
+    } else {
+        return Ok(true);
+    };
+    output::say(&format!("{refusal} Nothing was changed."));
+    Ok(false)
+}
+
+fn set(context: &ClusterContext, node: &str, wanted: Preference) -> Result<()> {
+    let (resource, current) = (&context.resource.id, preference(context, node));
+    if wanted == current {
+        return Ok(());
+    }
+    let change =
+        |action: &str, xml: &str| context.change("cibadmin", &[action, "--scope", "constraints", "--xml-text", xml]);
+    let id_of = |preference: Preference| escape(preference.constraint(resource, node)).into_owned();
+    let (id, clone, node) = (id_of(wanted), &context.resource.top, escape(node));
+    let created = match wanted {
+        Preference::Normal => None,
+        Preference::Never => Some(format!(
+            r#"<rsc_location id="{id}" rsc="{clone}" role="Promoted" node="{node}" score="-INFINITY"/>"#
+        )),
+        // Below that score, vetoed nodes take turns by a difference of one.
+        Preference::Prefer => Some(format!(
+            r#"<rsc_location id="{id}" rsc="{clone}"><rule id="{id}-rule" role="Promoted" score="{}">
+            <expression id="{id}-node" attribute="{NODE_NAME}" operation="eq" value="{node}"/>
+            <expression id="{id}-healthy" attribute="master-{resource}" operation="gte" type="number" value="{}"/>
+            </rule></rsc_location>"#,
+            score::PREFERENCE,
+            score::REPLICA_LAGGING
+        )),
+    };
+    if let Some(xml) = created {
+        change("--create", &xml)?;
+    }
+    if current != Preference::Normal {
+        change("--delete", &format!(r#"<rsc_location id="{}"/>"#, id_of(current)))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,76 @@
+//! Which node may become primary.
+
+use lab::Fault::Kill;
+use lab::family::{Words, both};
+
+use super::{MARIADB, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{PrimaryOn, Prints, Verdict, Whole};
+use crate::script::Step::{Baton, Expect, Hit, Shell};
+use crate::script::Who::{Primary, Replica, Sibling};
+
+pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
+    name: "promotion-chosen",
+    story: "one replica is excluded from promotion, then preferred, and the primary's server is killed",
+    runs: &[test(MYSQL_9, 3), release(MARIADB, 3)],
+    bound: 5,
+    script: &[
+        Expect(Prints(
+            Replica,
+            "baton promotion {primary} never",
+            &[both("baton switchover"), both("exit status 1")],
+        )),
+        Baton(Primary, "promotion {sibling} never"),
+        Expect(Verdict(&[r#""successors":["{replica}"]"#, r#""state":"fine""#])),
+        Expect(Prints(
+            Primary,
+            "baton switchover {sibling} --yes",
+            &[both("baton promotion {sibling} normal"), both("exit status 1")],
+        )),
+        Baton(Primary, "promotion {sibling} prefer"),
+        Expect(Verdict(&[r#""successors":["{sibling}"]"#, r#""primary":"{primary}""#])),
+        Hit(Primary, Kill),
+        Expect(PrimaryOn(Sibling)),
+        Baton(Sibling, "promotion {sibling} normal"),
+    ],
+}];
+
+/// The node has MySQL 8.4 from conda-forge in /root/conda.
+const UPGRADE: Words = both(
+    r#"set -e
+    baton standby $(crm_node --name) --yes
+    rm /usr/lib/plugin
+    bash -c 'source <(sed "/^trap/,\$d" /opt/baton-lab/mysql8/replace.sh) /root/conda; replace_programs'
+    baton unstandby $(crm_node --name)"#,
+);
+
+/// For a lab that `upgrades.rs` has prepared.
+pub(super) const WITH_NEWER_SERVER: &[Scenario] = &[Scenario {
+    name: "server-upgraded-node-by-node",
+    story: "MySQL 8.0 is upgraded to 8.4 under load, and the primary crashes while the versions differ",
+    runs: &[],
+    bound: 5,
+    script: &[
+        Shell(Replica, UPGRADE),
+        Baton(Primary, "promotion {replica} prefer"),
+        Expect(Verdict(&[r#""successors":["{sibling}"]"#])),
+        Expect(Prints(
+            Primary,
+            "baton switchover {replica} --yes",
+            &[both("with the older 8.0"), both("Nothing was changed. exit status 1")],
+        )),
+        Hit(Primary, Kill),
+        Expect(PrimaryOn(Sibling)),
+        Expect(Whole),
+        Shell(Primary, UPGRADE),
+        Shell(Sibling, UPGRADE),
+        Expect(PrimaryOn(Replica)),
+        Baton(Replica, "promotion {replica} normal"),
+        Expect(Prints(
+            Replica,
+            "baton doctor --json | grep -c version-mismatch",
+            &[both("0 exit")],
+        )),
+        Baton(Replica, "switchover {primary} --yes"),
+        Expect(PrimaryOn(Primary)),
+    ],
+}];
