@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::backups::{self, Backups};
 use super::failover::{self, Candidate, Outcome, Prediction};
 use super::notices::notices;
 use super::problems::{Problem, ProblemKind, problems};
@@ -35,13 +36,16 @@ pub(crate) struct Summary {
     /// When `baton verify` last compared all rows, in RFC 3339 format (UTC); null if it never has.
     #[serde(default)]
     pub(crate) verified_at: Option<String>,
+    /// Null unless `baton backup setup` was run.
+    #[serde(default)]
+    pub(crate) backups: Option<Backups>,
     /// The first two lines of the text output.
     pub(crate) summary: [String; 2],
     /// One entry for each database node.
     pub(crate) nodes: Vec<Row>,
     /// Current problems, most important first.
     pub(crate) problems: Vec<Problem>,
-    /// Pending restarts, stopped events, failed hooks and nearly full disks. They do not affect `state`.
+    /// Pending restarts, stopped events, failed hooks or backups, repeated failovers and nearly full disks. They do not affect `state`.
     pub(crate) notices: Vec<Problem>,
     #[serde(skip)]
     pub(crate) candidates: Vec<Candidate>,
@@ -166,6 +170,7 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
         failover_safe,
         failover_seconds,
         verified_at: comparison::record(context).at,
+        backups: backups::status(context, &overview.backups),
         problems,
         notices: notices(context, overview),
         candidates,

@@ -18,6 +18,9 @@ pub(crate) fn print(summary: &Summary) {
     if summary.service.is_writable() && !summary.failover.successors.is_empty() {
         output::say_wrapped("", &backlog::estimate(summary.failover_seconds));
     }
+    if let Some(backups) = &summary.backups {
+        output::say_wrapped("", &backups.describe());
+    }
     output::say("");
     let header = ["NODE", "ROLE", "SEMI-SYNC", "LAG"].map(str::to_owned).to_vec();
     let rows = summary.nodes.iter().map(cells);

@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use serde::Serialize;
 
+use crate::health::backups::Backups;
 use crate::health::problems::ProblemKind;
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
@@ -13,7 +14,7 @@ use crate::mysql::history;
 use crate::sys::clock;
 
 /// The kinds that `baton status` reports. Each has a sample, also if it is zero.
-const KINDS: [ProblemKind; 12] = [
+const KINDS: [ProblemKind; 14] = [
     ProblemKind::NodeOffline,
     ProblemKind::ServerDown,
     ProblemKind::ReplicaBroken,
@@ -25,6 +26,8 @@ const KINDS: [ProblemKind; 12] = [
     ProblemKind::Maintenance,
     ProblemKind::Conflict,
     ProblemKind::DataDiffers,
+    ProblemKind::RepeatedFailovers,
+    ProblemKind::Backup,
     ProblemKind::Other,
 ];
 
@@ -56,6 +59,9 @@ pub(super) fn render(snapshot: &Snapshot) -> String {
         metrics.node(row);
     }
     metrics.promotions(snapshot);
+    if let Some(backups) = &snapshot.status.backups {
+        metrics.backups(backups);
+    }
     metrics.text
 }
 
@@ -112,6 +118,27 @@ impl Metrics {
             "code",
             codes,
         );
+    }
+
+    /// Zero stands for never, so that a rule on the age fires.
+    fn backups(&mut self, backups: &Backups) {
+        for (name, help, at) in [
+            ("last", "When the last backup ended.", &backups.last_at),
+            (
+                "restorable_from",
+                "The start of the restorable period.",
+                &backups.restorable_from,
+            ),
+            (
+                "restorable_until",
+                "The end of the restorable period.",
+                &backups.restorable_until,
+            ),
+            ("verified", "When a backup was last verified.", &backups.verified_at),
+        ] {
+            let at = at.as_deref().and_then(clock::unix_seconds_of).unwrap_or_default();
+            self.single(&format!("backup_{name}_timestamp_seconds"), help, at);
+        }
     }
 
     fn node(&mut self, row: &Row) {

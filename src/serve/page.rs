@@ -45,10 +45,20 @@ pub(super) fn render(snapshot: &Snapshot) -> String {
     let sections = [
         verdict(class, &format!("{state} · {source}"), headline, failover),
         problems(status),
+        backups(status),
         topology(status),
         history(&snapshot.history),
     ];
     document(&format!("{state}: {}", status.resource), &sections.concat())
+}
+
+fn backups(status: &Summary) -> String {
+    let section = |text: String| format!("<section><h2>Backups</h2><p>{}</p></section>", escape(&text));
+    status
+        .backups
+        .as_ref()
+        .map(|it| section(it.describe()))
+        .unwrap_or_default()
 }
 
 pub(super) fn unavailable(reason: &str) -> String {

@@ -136,3 +136,17 @@ fn one_of_two_primaries_has_a_lag_unless_its_peer_is_in_standby() {
         assert_eq!(line.and_then(|it| it.split(' ').nth(1)), expected, "{metrics}");
     }
 }
+
+#[test]
+fn backups_are_in_the_metrics_and_on_the_page() {
+    let mut snapshot = snapshot("n1", 0, &[]);
+    let backups = r#"{"directory": "/b", "last_at": "1970-01-01T00:01:00Z", "age_seconds": 7200, "node": "n2",
+        "restorable_from": "1970-01-01T00:01:00Z", "restorable_until": "1970-01-01T02:00:00Z"}"#;
+    snapshot.status.backups = serde_json::from_str(backups).unwrap();
+    let body = |target| respond(&request(target), || Ok(snapshot.clone())).body;
+    for (name, value) in [("last", 60), ("restorable_until", 7200), ("verified", 0)] {
+        let sample = format!("baton_backup_{name}_timestamp_seconds{{resource=\"db\",node=\"n1\"}} {value}\n");
+        assert!(body("/metrics").contains(&sample), "{sample}");
+    }
+    assert!(body("/").contains("Last backup: 2 hours ago, on n2"));
+}

@@ -114,7 +114,7 @@ fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted_and_backed_up() {
     a_failover_loses_nothing(&nodes);
     systemd::return_to_n1(&nodes);
     nodes.run_on_n1("baton verify");
-    backup::check_backup_and_restore(&nodes, "mariadb");
+    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
 }
 
 /// What keeps replication from starting, or would be lost, unless setup knows of it.

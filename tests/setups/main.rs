@@ -11,7 +11,7 @@
 )]
 
 mod addresses;
-mod backup;
+mod backup_cost;
 mod client;
 mod cloud;
 mod data;
@@ -26,6 +26,7 @@ mod monitoring;
 mod nodes;
 mod packages;
 mod rollback;
+mod site_loss;
 mod systemd;
 mod typed;
 mod used;
@@ -98,7 +99,7 @@ fn become_a_cluster(nodes: &Nodes) {
         nodes.sh(node, &format!("systemctl start {client}")).expect(4);
     }
     a_failover_loses_nothing(nodes);
-    nodes.recover("n1");
+    nodes.recover();
     data::check_own_table_is_kept(nodes, client, "before-setup-*");
     members::check_removal_through_join(nodes, client);
 }

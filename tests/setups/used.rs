@@ -73,7 +73,7 @@ fn back_up_and_add_a_node(used: &Used) {
     nodes.stop_client();
     systemd::check_launch_failure(nodes);
     systemd::check_oom_kill(nodes, client);
-    backup::check_backup_and_restore(nodes, client);
+    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
 
     let (device, link) = (nodes.fence_device(&["n3"]), nodes.second_link());
     nodes.run_on_n1(&format!("baton add n3 --fence '{device}' --second-link {link} --yes"));
@@ -245,7 +245,7 @@ impl Used {
         nodes.wait_for_writes();
         self.check_application("n1");
         assert_writes_at(&nodes.server("n1"), &nodes.acknowledged());
-        nodes.recover("n2");
+        nodes.recover();
     }
 
     fn check_certificate_renewal(&self) {

@@ -5,11 +5,13 @@ use std::net::UdpSocket;
 use std::time::{Duration, Instant};
 
 use super::overview::{Access, Member, Overview};
+use crate::cluster::Tools;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::error::{Error, Result};
 use crate::mysql::agent::host::Host;
+use crate::mysql::backup::shared;
 use crate::mysql::config::{self, Config};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::node::ClusterState;
@@ -71,7 +73,13 @@ impl Overview {
         if resource.topology() == Topology::DualPrimary {
             find_mutual_acknowledgements(&mut members);
         }
+        let mut backups = BTreeMap::new();
+        if unheard.is_none() && shared::settings(configuration, &resource.id).is_some() {
+            let tools = Tools::new(context.sbin_dir(), context.deadline);
+            backups = shared::reports(&tools, &resource.id).unwrap_or_default();
+        }
         let overview = Overview {
+            backups,
             instances: context.instances,
             unreadable: stored::unreadable(configuration, &resource.id),
             epoch,

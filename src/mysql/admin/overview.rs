@@ -1,5 +1,6 @@
 //! A snapshot of the servers and agents of all nodes, and what follows from it. `gather.rs` takes it; nothing here does I/O.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::code::Code;
@@ -11,6 +12,8 @@ use crate::mysql::decide::score;
 pub(crate) use crate::mysql::decide::takeover::Takeover;
 use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
+use crate::mysql::state::BackupReport;
+pub(crate) use crate::mysql::state::Series;
 use crate::mysql::state::{AckerStatus, Epoch, Link, RelayLog, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
     ActionFailure, Backlog, Condition, Cure, DiskUsage, FailedAction, Hook, HookFailure, LongTransaction, Notices,
@@ -23,6 +26,8 @@ pub(crate) struct Overview {
     pub(super) unreadable: Option<String>,
     pub(crate) epoch: Option<Epoch>,
     pub(crate) members: Vec<Member>,
+    /// By node; empty unless backups are set up.
+    pub(crate) backups: BTreeMap<String, BackupReport>,
     /// Why the agents' reports could not be read.
     pub(crate) unheard: Option<Error>,
 }

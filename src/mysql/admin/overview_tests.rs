@@ -60,6 +60,7 @@ pub(crate) fn healthy(resource: &Resource, replicas: &[&str]) -> Overview {
         ..member(node, server())
     }));
     Overview {
+        backups: std::collections::BTreeMap::new(),
         config,
         instances: Some(members.len()),
         unreadable: None,

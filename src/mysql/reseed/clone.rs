@@ -66,20 +66,32 @@ pub(super) fn clone(
 
 /// `needed`: the size of the donor's data, as far as it is known.
 fn attempt(config: &Config, from: &str, needed: u64, tell: &mut dyn FnMut(Progress)) -> Result<()> {
+    let mut fetch_with = |helper: &Path| {
+        let (socket, target) = (&helper.join("socket"), &new_data(&config.datadir));
+        fetch(config, from, &Places { helper, socket, target }, tell)
+    };
     if free_space(&config.datadir)? >= needed + HELPER_BYTES {
-        return fetch(config, from, &helper_data(&config.datadir), tell);
+        return fetch_with(&helper_data(&config.datadir));
     }
     let account = daemon::account(config)?;
     let failed = |error| Error::file("cannot use a temporary directory", SPARE_DIRECTORY, error);
     let spare = nix::unistd::mkdtemp(SPARE_DIRECTORY).map_err(|errno| failed(errno.into()))?;
     std::os::unix::fs::lchown(&spare, Some(account.uid), Some(account.gid)).map_err(failed)?;
-    let fetched = fetch(config, from, &spare, tell);
+    let fetched = fetch_with(&spare);
     // This does not follow symbolic links.
     fetched.and(std::fs::remove_dir_all(spare).map_err(failed))
 }
 
-/// `helper`: the data directory of the temporary server.
-fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progress)) -> Result<()> {
+pub(super) struct Places<'a> {
+    /// The data directory of the temporary server, and its socket.
+    pub(super) helper: &'a Path,
+    pub(super) socket: &'a Path,
+    /// Where the copy goes. It must not exist.
+    pub(super) target: &'a Path,
+}
+
+pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: &mut dyn FnMut(Progress)) -> Result<()> {
+    let Places { helper, socket, target } = *places;
     let (binary, account) = (daemon::binary(config)?, daemon::account(config)?);
     let settings = clone::settings(&mut remote_connection(config, from, START)?)?;
     let server = |arguments: &[String]| {
@@ -91,23 +103,21 @@ fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progre
             .under(&account)
     };
     server(&["--initialize-insecure".to_owned()]).output(Deadline::after(START))?;
-    let socket = helper.join("socket");
-    let mut options = clone::helper_options(&socket);
+    let mut options = clone::helper_options(socket);
     options.extend(keyring_options(&config.datadir, &daemon::options(config)?));
     copy_keyring_configuration(config, helper)?;
     let running = server(&options).tied().start()?;
-    let target = new_data(&config.datadir);
     let host = config.address_of(from);
     let login = config.replication.credentials.login()?;
     let done = std::thread::scope(|scope| {
         let cloning = scope.spawn(|| {
-            let mut connection = connect(&socket)?;
-            clone::fetch(&mut connection, &host, config.replication.port, &login, &target)
+            let mut connection = connect(socket)?;
+            clone::fetch(&mut connection, &host, config.replication.port, &login, target)
         });
         while !cloning.is_finished() {
             Deadline::after(STEP).pause(STEP);
             // Without an answer, the bar stays where it is.
-            if let Ok((done, total)) = connect(&socket).and_then(|mut connection| clone::progress(&mut connection)) {
+            if let Ok((done, total)) = connect(socket).and_then(|mut connection| clone::progress(&mut connection)) {
                 tell(Progress { done, total });
             }
         }
@@ -120,7 +130,7 @@ fn fetch(config: &Config, from: &str, helper: &Path, tell: &mut dyn FnMut(Progre
 }
 
 /// The temporary server encrypts the keys of encrypted tablespaces again, with a master key that it stores in this node's keyring.
-fn keyring_options(datadir: &Path, options: &Configured) -> Vec<String> {
+pub(super) fn keyring_options(datadir: &Path, options: &Configured) -> Vec<String> {
     let mut arguments = Vec::new();
     for (name, value) in options.iter() {
         if name == "early_plugin_load" || name == "plugin_dir" {
@@ -133,7 +143,7 @@ fn keyring_options(datadir: &Path, options: &Configured) -> Vec<String> {
 }
 
 /// A keyring component may be configured in the data directory.
-fn copy_keyring_configuration(config: &Config, helper: &Path) -> Result<()> {
+pub(super) fn copy_keyring_configuration(config: &Config, helper: &Path) -> Result<()> {
     for name in KEYRING_CONFIGS.into_iter().chain([MANIFEST]) {
         let file = config.datadir.join(name);
         if file.exists() {

@@ -65,7 +65,8 @@ pub(super) fn main(mut context: Context, node: &str) -> Result<()> {
     stream
         .write_all(&greeting)
         .map_err(|error| Error::os(format!("sending to {node}"), error))?;
-    if let Err(error) = backup(&config)?.pipe_to(&mut stream, Deadline::after(LONGEST), SILENCE) {
+    let backup = backup(&config)?.args(["--stream=xbstream", "--target-dir=/tmp"]);
+    if let Err(error) = backup.pipe_to(&mut stream, Deadline::after(LONGEST), SILENCE) {
         // Before the connection closes: the recipient looks for the reason then.
         let report = format!("{} {}", request.fingerprint, error.to_string().replace('\n', " "));
         let name = error_attribute(&context.instance);
@@ -85,7 +86,7 @@ pub(super) fn main(mut context: Context, node: &str) -> Result<()> {
 
 /// Under the server's account, which may read the data and nothing of root's. Its database account is made with the data, or by
 /// `baton setup`.
-fn backup(config: &Config) -> Result<Command> {
+pub(super) fn backup(config: &Config) -> Result<Command> {
     let socket = format!("--socket={}", config.socket.display());
     let datadir = format!("--datadir={}", config.datadir.display());
     let user = format!("--user={}", config.user);
@@ -96,7 +97,7 @@ fn backup(config: &Config) -> Result<Command> {
     Ok(Command::new("nice")
         .args(["mariadb-backup"])
         .args(defaults)
-        .args(["--backup", "--stream=xbstream", "--target-dir=/tmp"])
+        .args(["--backup"])
         // The [client] group may name another host.
         .args(["--host=localhost", &socket, &datadir, &user])
         .under(&daemon::account(config)?))

@@ -85,15 +85,18 @@ pub(super) fn take(
         )));
     }
     unpacked?;
-    let directory = format!("--target-dir={}", target.display());
-    let prepare = Command::new("mariadb-backup").args(["--prepare", &directory]);
-    prepare
-        .under(&daemon::account(config)?)
-        .tied()
-        .pipe_to(std::io::sink(), Deadline::after(LONGEST), LONGEST)?;
+    prepare(config, &target)?;
     // Without it, the server only runs mariadb-upgrade.
     let _ = version::restore(context, config, &request, &target);
     Ok(())
+}
+
+/// Applies the redo log, so that a server can start on the copy.
+pub(super) fn prepare(config: &Config, copy: &Path) -> Result<()> {
+    let prepare =
+        Command::new("mariadb-backup").args(["--prepare".to_owned(), format!("--target-dir={}", copy.display())]);
+    let prepare = prepare.under(&daemon::account(config)?).tied();
+    prepare.pipe_to(std::io::sink(), Deadline::after(LONGEST), LONGEST)
 }
 
 /// The error that the donor has published for this request.

@@ -1,0 +1,23 @@
+//! Physical backups, an archive of the binary logs, and restores into a scratch server. docs/backup.md describes the files.
+//!
+//! Every node reads the primary's binary log as a replica does, by GTID. Its archive therefore follows failovers, and has no gap
+//! where its own server was down or rebuilt.
+
+pub(crate) mod archive;
+pub(crate) mod archiver;
+mod events;
+pub(crate) mod plan;
+mod replay;
+pub(crate) mod scratch;
+pub(crate) mod search;
+pub(crate) mod shared;
+pub(crate) mod take;
+mod writer;
+
+pub(crate) use super::gtid::Position;
+pub(crate) use super::state::{BackupReport, BackupSettings, Restorable};
+
+use std::time::Duration;
+
+/// The longest backup or restore.
+const LONGEST: Duration = Duration::from_secs(7 * 24 * 3600);

@@ -1,0 +1,163 @@
+//! Appends the events that a server sends to the archive.
+
+use std::fs::File;
+use std::io::{BufWriter, Write};
+use std::path::Path;
+use std::time::Duration;
+
+use super::Position;
+use super::archive::{Segment, require_room};
+use crate::error::{Error, Result};
+use crate::mysql::server::log_events::{Event, MAGIC};
+use crate::sys::deadline::Deadline;
+use crate::sys::{clock, files};
+
+const FORMAT_DESCRIPTION: u8 = 15;
+const HEARTBEATS: [u8; 2] = [27, 41];
+/// Stop, rotate, previous GTIDs, checkpoint, GTID list and start of encryption. They occur only between transactions.
+const ABOUT_THE_FILE: [u8; 6] = [3, 4, 35, 161, 163, 164];
+/// How often the archive is synced to disk.
+const CHECKPOINT: Duration = Duration::from_secs(2);
+/// Segments are deleted whole.
+const LARGEST: u64 = 256 << 20;
+const LONGEST_SECONDS: i64 = 3600;
+
+pub(super) struct Writer {
+    /// As of the last complete transaction.
+    pub(super) segment: Segment,
+    file: Option<BufWriter<File>>,
+    written: u64,
+    description: Vec<u8>,
+    /// The transaction that is arriving, and its commit time. It is complete when anything else follows.
+    arriving: Option<(Position, i64)>,
+    may_be_complete: bool,
+    /// What the primary had at the start. MySQL also sends heartbeats while it searches its log. None for a replica as the source.
+    goal: Option<Position>,
+    checkpoint: Deadline,
+}
+
+impl Writer {
+    /// `segment` is empty, and gets its file when the server begins to send.
+    pub(super) fn new(segment: Segment, goal: Option<Position>) -> Writer {
+        Writer {
+            segment,
+            goal,
+            file: None,
+            written: 0,
+            description: Vec::new(),
+            arriving: None,
+            may_be_complete: false,
+            checkpoint: Deadline::after(CHECKPOINT),
+        }
+    }
+
+    pub(super) fn add(&mut self, event: &Event) -> Result<()> {
+        if event.kind() == FORMAT_DESCRIPTION {
+            self.complete_transaction();
+            self.description = event.bytes().to_vec();
+            self.begin_segment()?;
+        } else if HEARTBEATS.contains(&event.kind()) {
+            self.complete_transaction();
+            if self.goal.as_ref().is_some_and(|goal| self.segment.end.reaches(goal)) {
+                self.segment.until = self.segment.until.max(clock::unix_seconds());
+            }
+        } else if ABOUT_THE_FILE.contains(&event.kind()) {
+            self.complete_transaction();
+        } else if let Some(gtid) = event.gtid() {
+            self.complete_transaction();
+            if self.written > LARGEST || self.segment.until - self.segment.since > LONGEST_SECONDS {
+                self.begin_segment()?;
+            }
+            self.arriving = Some((gtid, event.commit_time()));
+        }
+        if self.arriving.is_some() {
+            self.write(event.bytes())?;
+            self.may_be_complete = ends_transaction(event);
+        }
+        if self.checkpoint.expired() {
+            self.sync()?;
+            require_room(self.directory(), 0)?;
+        }
+        Ok(())
+    }
+
+    /// A server that shuts down also ends its dump in the middle of a transaction.
+    pub(super) fn reach_end(&mut self) {
+        if self.goal.is_none() && self.may_be_complete {
+            self.complete_transaction();
+        }
+    }
+
+    fn complete_transaction(&mut self) {
+        if let Some((gtid, time)) = self.arriving.take() {
+            self.segment.end = self.segment.end.followed_by(&gtid);
+            self.segment.until = self.segment.until.max(time.min(clock::unix_seconds()));
+            self.segment.bytes = self.written;
+        }
+    }
+
+    pub(super) fn sync(&mut self) -> Result<()> {
+        self.checkpoint = Deadline::after(CHECKPOINT);
+        let Some(file) = &mut self.file else { return Ok(()) };
+        let synced = file.flush().and_then(|()| file.get_ref().sync_data());
+        synced.map_err(|error| Error::file("cannot write", &self.segment.file, error))?;
+        self.segment.store()
+    }
+
+    /// A segment without a transaction is used again.
+    fn begin_segment(&mut self) -> Result<()> {
+        require_room(self.directory(), 0)?;
+        if self.segment.start != self.segment.end {
+            self.sync()?;
+            self.segment = self.segment.successor();
+        }
+        let path = &self.segment.file;
+        let head = [&MAGIC[..], &self.description].concat();
+        files::replace(path, &head)?;
+        let file = files::append_regular(path).map_err(|error| Error::file("cannot write", path, error))?;
+        self.file = Some(BufWriter::with_capacity(1 << 16, file));
+        self.written = head.len() as u64;
+        self.segment.bytes = self.written;
+        self.sync()
+    }
+
+    fn write(&mut self, bytes: &[u8]) -> Result<()> {
+        let Some(file) = &mut self.file else {
+            return Err(Error::State(
+                "the server sent a transaction before a format description".to_owned(),
+            ));
+        };
+        self.written += bytes.len() as u64;
+        file.write_all(bytes)
+            .map_err(|error| Error::file("cannot write", &self.segment.file, error))
+    }
+
+    fn directory(&self) -> &Path {
+        self.segment.file.parent().unwrap_or(&self.segment.file)
+    }
+}
+
+/// With row-based logging, a statement ends its transaction unless it only structures it.
+fn ends_transaction(event: &Event) -> bool {
+    /// XID, XA prepare, and a compressed transaction.
+    const LAST: [u8; 3] = [16, 38, 40];
+    const INNER: [&str; 5] = ["BEGIN", "XA START", "XA END", "SAVEPOINT", "ROLLBACK TO"];
+    let is_last = |statement: String| !INNER.iter().any(|inner| statement.starts_with(inner));
+    LAST.contains(&event.kind()) || event.statement().is_some_and(is_last)
+}
+
+impl Segment {
+    /// The empty segment that continues this one.
+    pub(super) fn successor(&self) -> Segment {
+        let number = self.number + 1;
+        Segment {
+            file: self.file.with_file_name(format!("{number:08}.bin")),
+            number,
+            follows_gap: false,
+            start: self.end.clone(),
+            since: self.until,
+            bytes: 0,
+            ..self.clone()
+        }
+    }
+}

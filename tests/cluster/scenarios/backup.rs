@@ -1,0 +1,85 @@
+//! `baton backup` and `baton restore`. backup.sh has the commands.
+
+use lab::family::both;
+
+use super::healing::{CRASH_AND_REJOIN, LAST_REPAIR};
+use super::{
+    DEBIAN_12, EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test,
+};
+use crate::script::Expect::{CaughtUp, Prints, Whole};
+use crate::script::Step::{self, Baton, CleanUp, Expect, Pause, Resume, Shell};
+use crate::script::Who::{Primary, Replica, Successor};
+
+macro_rules! step {
+    ($who:expr, $call:literal) => {
+        Shell($who, both(concat!(include_str!("backup.sh"), $call)))
+    };
+}
+
+const SET_UP: Step = Baton(Primary, "backup setup /var/backups/baton");
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "dropped-table-restored",
+        story: "a backup, two crashes that leave uncommitted transactions and rebuilt nodes, a DROP TABLE, and three commands",
+        runs: &[
+            test(MARIADB, 2),
+            test(MYSQL_9, 3),
+            release(MYSQL_8_4, 3),
+            release(MYSQL_8_0, 2),
+            release(DEBIAN_12, 2),
+        ],
+        bound: 5,
+        script: &[
+            CleanUp,
+            LATE_FALLBACK,
+            SET_UP,
+            Shell(Primary, both("! ls -d /var/backups/baton/db/*/backups/*")),
+            // Otherwise the schema change might wait behind other commits, and never reach the binary log.
+            Pause,
+            CRASH_AND_REJOIN[0],
+            CRASH_AND_REJOIN[1],
+            Resume,
+            Expect(Prints(
+                Successor,
+                LAST_REPAIR,
+                &[both("{primary} rebuilt"), both("no client saw committed")],
+            )),
+            Shell(
+                Primary,
+                both(
+                    "cd /var/lib/baton/db/archive && for log in */uncommitted-* /var/backups/baton/db/*/binlog/*.discarded-*; do \
+                     $(command -v mariadb-binlog || command -v mysqlbinlog) $log; done | grep -c 'TABLE app.never' | grep -vx '[01]'",
+                ),
+            ),
+            CRASH_AND_REJOIN[0],
+            CRASH_AND_REJOIN[1],
+            EARLY_FALLBACK,
+            Pause,
+            step!(Successor, "drop_and_restore"),
+            Resume,
+            Expect(Prints(
+                Successor,
+                "baton status",
+                &[both("min ago, on n"), both("Restorable:"), both("exit status 0")],
+            )),
+            step!(Successor, "stop_backups"),
+        ],
+    },
+    Scenario {
+        name: "backup-in-trouble",
+        story: "a restore to a time, and backups with a full disk, an interruption, a damaged file and a gap",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CleanUp,
+            step!(Primary, "survive_full_disk {replica}"),
+            SET_UP,
+            step!(Primary, "change_and_restore_by_time"),
+            Expect(CaughtUp(Replica)),
+            step!(Replica, "survive_trouble"),
+            Expect(Whole),
+            step!(Primary, "stop_backups"),
+        ],
+    },
+];

@@ -1,0 +1,127 @@
+# shellcheck shell=sh
+# shellcheck disable=SC2029 # The commands for other nodes are put together here.
+# The steps of backup.rs, each a function that runs on a node.
+set -eux
+client=$(basename "$(command -v mariadb || command -v mysql)")
+directory=/var/backups/baton
+
+sql() {
+    "$client" --skip-column-names --execute "$1"
+}
+
+# FILE with the output of a restore; COMMAND for the node of its scratch server.
+on_scratch_node() {
+    ssh "$(sed -n 's/^On \(.*\), to look at it:$/\1/p' "$1")" "$2"
+}
+
+# FILE with the output of a restore; STATEMENT.
+ask_scratch() {
+    on_scratch_node "$1" "$(grep -A1 'to look at it:$' "$1" | tail -1) --skip-column-names --execute '$2'"
+}
+
+# TEXT COMMAND...: the command fails, and says this.
+refused() {
+    text=$1
+    shift
+    if "$@" >/tmp/refused 2>&1; then
+        return 1
+    fi
+    tr -s ' \n' ' ' </tmp/refused | grep -F -- "$text" || { cat /tmp/refused >&2; return 1; }
+}
+
+# On the primary, while the clients pause.
+drop_and_restore() {
+    rows='SELECT COUNT(*), SUM(CRC32(CONCAT(writer, 0x2d, number))) FROM app.writes'
+    before=$(sql "$rows")
+    sql 'DROP TABLE app.writes'
+
+    baton restore --list app.writes >/tmp/list
+    baton restore --until "$(grep -B1 'DROP TABLE' /tmp/list | tail -2 | awk 'NR == 1 { print $4 }')" >/tmp/restore
+    on_scratch_node /tmp/restore "$(grep 'SCHEMA TABLE' /tmp/restore | sed 's/SCHEMA/app/g; s/TABLE/writes/')"
+
+    test "$(sql "$rows")" = "$before"
+    test "$(ask_scratch /tmp/restore 'SHOW TABLES FROM app')" = writes
+    on_scratch_node /tmp/restore 'baton restore --remove'
+}
+
+# On the primary: 20 MB in one statement, and a DELETE among other changes.
+change_and_restore_by_time() {
+    sql "CREATE DATABASE shop; USE shop; CREATE TABLE digits (d INT); INSERT INTO digits VALUES (0),(1),(2),(3),(4),(5),(6),(7),(8),(9);
+        CREATE TABLE notes (id INT AUTO_INCREMENT PRIMARY KEY, note BLOB);
+        INSERT INTO notes (note) SELECT REPEAT(0x00ff27, 700) FROM digits a, digits b, digits c, digits d;
+        CREATE USER later@localhost IDENTIFIED BY 'Added-after-the-backup-1'; DO SLEEP(1)"
+    moment=$(TZ=Asia/Tokyo date '+%F %T %:z')
+    sql 'DELETE FROM shop.notes WHERE id > 10'
+    seq --format "UPDATE shop.notes SET note = '%g' WHERE id = 1;" 30 | "$client"
+    baton restore --list shop.notes | grep 'kB of rows) DELETE'
+    baton restore --until "$moment" >/tmp/restore
+    tr '\n' ' ' </tmp/restore | grep -F "just before $(date --date "$moment" '+%F %T %:z')"
+    test "$(ask_scratch /tmp/restore 'SELECT SUM(note = REPEAT(0x00ff27, 700)) FROM shop.notes')" = 10000
+    refused 'baton restore --remove' baton restore --until now
+    on_scratch_node /tmp/restore 'baton restore --remove'
+    refused 'before the oldest backup' baton restore --until '2 days ago'
+    refused 'is not in the archive' baton restore --until tomorrow
+    sql 'DROP DATABASE shop; DROP USER later@localhost'
+    baton backup verify | grep 'The backup is good'
+}
+
+# On the node with the backup.
+survive_trouble() {
+    refused 'is in the data directory' baton restore --until latest --into /var/lib/mysql/copy
+    refused 'is not empty' baton restore --until latest --into /etc
+    mkdir /mnt/tiny
+    mount --types tmpfs --options size=8m,mode=755 tmpfs /mnt/tiny
+    refused 'too full' baton restore --until latest --into /mnt/tiny/scratch
+    test -z "$(ls /mnt/tiny)"
+    umount /mnt/tiny
+    rmdir /mnt/tiny
+
+    baton restore --until latest &
+    until pgrep --euid mysql --full -- --init-file=/run/baton-scratch; do sleep 0.05; done
+    kill -KILL $!
+    while pgrep --euid mysql --full -- --socket=/run/baton-scratch; do sleep 0.1; done
+    baton restore --until latest
+    printf '[mysqld]\ndatadir=%s/data\n' "$directory/scratch-$(crm_node --name)" >/etc/mysql/zz.cnf
+    echo '!include /etc/mysql/zz.cnf' >>/etc/mysql/my.cnf
+    refused 'is the data directory of another server' baton restore --remove
+    sed --in-place --follow-symlinks /zz.cnf/d /etc/mysql/my.cnf
+    rm /etc/mysql/zz.cnf
+    baton restore --remove
+
+    # Each interruption of the service begins a new file.
+    for name in first second; do
+        sql_on_primary "CREATE DATABASE $name; DROP DATABASE $name"
+        baton restore --list $name >/dev/null
+        systemctl kill --signal KILL baton-maintenance
+    done
+    sql_on_primary 'CREATE DATABASE third; DROP DATABASE third'
+    baton restore --list third >/dev/null
+    cp --archive $directory /var/backups/copy
+    file=$(grep --files-with-matches 'DATABASE second' /var/backups/copy/db/*/binlog/*.bin)
+    printf damage | dd of="$file" bs=1 seek=400 conv=notrunc
+    refused "$file is damaged at byte" baton backup verify --from /var/backups/copy
+    rm "$file"
+    refused 'the binary logs have a gap from' baton restore --from /var/backups/copy --until latest
+    rm -r /var/backups/copy
+}
+
+sql_on_primary() {
+    ssh "$(baton status | awk 'NR == 1 { print $1 }')" "$client --execute '$1'"
+}
+
+# On the primary. The replica's directory is too small, and then has room.
+survive_full_disk() {
+    ssh "$1" 'mkdir /mnt/small && mount --types tmpfs --options size=8m,mode=755 tmpfs /mnt/small'
+    refused 'too full' baton backup setup /mnt/small
+    baton status --json | grep backup-failed
+    ssh "$1" 'mount --options remount,size=1g /mnt/small'
+    baton backup now
+}
+
+stop_backups() {
+    baton backup stop --yes
+    while attrd_updater --name baton-db-backup --query --all --private 2>&1 | grep request; do sleep 0.5; done
+    for node in $(crm_node --partition); do
+        ssh "$node" 'if mountpoint -q /mnt/small; then umount /mnt/small; fi; rm -rf /mnt/small /var/backups/baton'
+    done
+}
