@@ -242,6 +242,14 @@ kills the server. A duration such as 500ms, 5s or 2min; a plain number means sec
 <shortdesc lang="en">Timeout for the write check</shortdesc>
 <content type="string" default="5s"/>
 </parameter>
+<parameter name="self_heal" required="0" reloadable="1">
+<longdesc lang="en">
+Whether baton-maintenance.service clears failures that the cluster has recovered from, and retries failed starts.
+`baton setup` and `baton doctor --fix` turn it on.
+</longdesc>
+<shortdesc lang="en">Repair automatically what can be repaired safely</shortdesc>
+<content type="boolean" default="false"/>
+</parameter>
 </parameters>
 <actions>
 <action name="start" timeout="300s"/>

@@ -314,6 +314,14 @@ sessions, and then kills the server. A duration such as 500ms, 5s or 2min; a pla
 <shortdesc lang="en">Timeout for the primary's write check</shortdesc>
 <content type="string" default="5s"/>
 </parameter>
+<parameter name="self_heal" required="0" reloadable="1">
+<longdesc lang="en">
+Whether baton-maintenance.service clears failures that the cluster has recovered from, retries failed starts, and
+repairs or rebuilds a replica that has no committed data of its own. `baton setup` and `baton doctor --fix` turn it on.
+</longdesc>
+<shortdesc lang="en">Repair automatically what can be repaired safely</shortdesc>
+<content type="boolean" default="false"/>
+</parameter>
 <parameter name="pre_promote_hook" required="0" reloadable="1">
 <longdesc lang="en">
 Absolute path, on every node, of a program that runs as root on a node before it is promoted. If it fails, times out or

@@ -59,6 +59,7 @@ pub(crate) enum Code {
     GtidsReset,
     Quarantined,
     Rebuilding,
+    SelfHealing,
     DataDiffers,
     NotCompared,
     // Two primaries.
@@ -86,6 +87,7 @@ pub(crate) enum Code {
     LossAccepted,
     Vetoed,
     HookFailed,
+    RepeatedFailovers,
     // The cluster.
     PacemakerDown,
     PacemakerBusy,
@@ -102,6 +104,8 @@ pub(crate) enum Code {
     FenceDeviceFailed,
     LeftoverConstraint,
     AlertsNotSent,
+    BackupFailed,
+    BackupOverdue,
     // Readiness for a failover.
     QuorumSettings,
     FencingRace,
@@ -128,6 +132,7 @@ pub(crate) enum Code {
     ClockSkew,
     UnsafeTables,
     Tuning,
+    NoSelfHealing,
     // From a release that has no code for the problem, or one that this release does not know.
     #[default]
     #[serde(other)]

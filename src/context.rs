@@ -73,6 +73,8 @@ pub(crate) struct ClusterContext {
     pub(crate) resource: Resource,
     /// How long a server may take for an answer.
     pub(crate) patience: Duration,
+    /// When Pacemaker was asked, in seconds since 1970.
+    pub(crate) observed_at: i64,
 }
 
 impl ClusterContext {
@@ -106,6 +108,7 @@ impl ClusterContext {
             own_name: own_name
                 .or_else(|| tools.own_name().ok())
                 .unwrap_or_else(clock::host_name),
+            observed_at: clock::unix_seconds(),
             pacemaker_runs,
             votes,
             tools,
@@ -130,6 +133,7 @@ impl ClusterContext {
         self.tools = self.tools.with(Deadline::after(CALL));
         self.configuration = Configuration::ask(&self.tools)?;
         self.cluster = Status::ask(&self.tools);
+        self.observed_at = clock::unix_seconds();
         Ok(())
     }
 
@@ -227,11 +231,13 @@ impl ClusterContext {
     }
 
     pub(crate) fn end_standby(&self, node: &str) -> Result<()> {
-        for standby in [Standby::UntilEnded, Standby::UntilShutdown] {
-            let attribute = ["--node", node, "--name", "standby", "--lifetime", standby.lifetime()];
-            self.change("crm_attribute", &[&attribute[..], &["--delete"]].concat())?;
-        }
-        Ok(())
+        self.end_standby_of_kind(node, Standby::UntilEnded)?;
+        self.end_standby_of_kind(node, Standby::UntilShutdown)
+    }
+
+    pub(crate) fn end_standby_of_kind(&self, node: &str, standby: Standby) -> Result<()> {
+        let attribute = ["--node", node, "--name", "standby", "--lifetime", standby.lifetime()];
+        self.change("crm_attribute", &[&attribute[..], &["--delete"]].concat())
     }
 
     /// Sets a promotion score, until the node's agent sets its own again.

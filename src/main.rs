@@ -4,7 +4,8 @@
 //! - [`ocf`] is the contract of an OCF resource agent, [`cluster`] is Pacemaker as a store, [`sys`] is the machine;
 //! - [`mysql`], [`floating_ip`] and [`fence`] are the three agents, independent of each other;
 //! - [`cli`] is the `baton` command, built on [`health`], [`operations`], [`setup`] and [`remote`];
-//! - [`observer`] runs the health model as a service, for [`alerts`] and [`serve`].
+//! - [`observer`] runs the health model as a service, for [`alerts`] and [`serve`];
+//! - [`maintenance`] is the service that repairs its node and takes backups.
 //!
 //! Each agent observes, decides (pure), acts, and observes again. docs/architecture.md has the map and the invariants.
 
@@ -20,6 +21,7 @@ mod fence;
 mod floating_ip;
 mod format;
 mod health;
+mod maintenance;
 mod mysql;
 mod observer;
 mod ocf;

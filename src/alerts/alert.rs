@@ -57,7 +57,7 @@ pub(crate) enum Event {
     Switchover,
     /// A problem has begun.
     Problem,
-    /// A problem has ended, or the cluster has recovered from a failover.
+    /// A problem has ended, the cluster has recovered from a failover, or a node was repaired automatically.
     Resolved,
     /// Sent by `baton alerts test`.
     Test,
@@ -153,6 +153,8 @@ pub(super) fn problem_title(kind: ProblemKind, node: Option<&str>) -> String {
         ProblemKind::Maintenance => "Still in standby or maintenance mode",
         ProblemKind::Conflict => "Write conflict",
         ProblemKind::DataDiffers => "Data differs between the nodes",
+        ProblemKind::RepeatedFailovers => "Repeated failovers",
+        ProblemKind::Backup => "Backup failing",
         ProblemKind::Other => "Cluster degraded",
     };
     node.map_or(what.to_owned(), |node| format!("{what}: {node}"))

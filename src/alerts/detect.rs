@@ -7,6 +7,7 @@ use super::alert::{Alert, Event, problem_title, promotion_details, promotion_tit
 use super::ledger::{Ledger, OpenProblem, Topic};
 use crate::code::Code;
 use crate::health::Health;
+use crate::health::backups::Backups;
 use crate::health::problems::{Problem, ProblemKind};
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
@@ -100,8 +101,33 @@ impl Detector {
         {
             alert.id += &format!("-{number}");
         }
+        alerts.extend(repairs(snapshot, ledger));
         alerts
     }
+}
+
+fn repairs(snapshot: &Snapshot, ledger: &mut Ledger) -> Vec<Alert> {
+    if !snapshot.is_complete {
+        return Vec::new();
+    }
+    let oldest_first = || snapshot.repairs.iter().rev();
+    let latest = oldest_first().map(|repair| (repair.node.clone(), repair.number));
+    // Repairs from before the alerts were configured are not news.
+    let Some(announced) = ledger.repairs.replace(latest.collect()) else {
+        return Vec::new();
+    };
+    let mut alerts = Vec::new();
+    for repair in oldest_first().filter(|repair| announced.get(&repair.node) < Some(&repair.number)) {
+        let (node, number) = (&repair.node, repair.number);
+        alerts.push(Alert {
+            id: format!("{}-repair-{node}-{number}", snapshot.status.resource),
+            node: Some(node.clone()),
+            codes: vec![Code::SelfHealing],
+            details: vec![format!("At {}: {}.", repair.at, repair.description), verdict(snapshot)],
+            ..alert(snapshot, Event::Resolved, format!("Repaired automatically: {node}"))
+        });
+    }
+    alerts
 }
 
 /// A failover has used up the redundancy, and now it is back.
@@ -243,6 +269,11 @@ fn beginning(snapshot: &Snapshot, topic: &Topic, problems: &[&Problem]) -> Alert
         }
         let commands = problem.next.iter().flat_map(|next| next.lines());
         alert.next.extend(commands.map(str::to_owned));
+    }
+    if topic.kind == ProblemKind::Backup {
+        alert
+            .details
+            .extend(snapshot.status.backups.as_ref().map(Backups::describe));
     }
     if alert.next.is_empty() {
         alert.next.push("baton status".to_owned());

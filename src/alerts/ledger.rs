@@ -23,6 +23,8 @@ pub(crate) struct Ledger {
     pub(crate) sender: String,
     /// The last promotion that was announced; none before the first observation.
     pub(super) epoch: Option<u64>,
+    /// The number of each node's last repair that was announced; none before the first observation.
+    pub(super) repairs: Option<BTreeMap<String, u64>>,
     /// A failover was announced, and the cluster has not been ready for another one since.
     pub(super) owes_all_clear: bool,
     pub(crate) open: Vec<OpenProblem>,

@@ -18,6 +18,7 @@ use crate::health::summary::Role;
 use crate::health::tests::snapshot;
 use crate::mysql::admin::overview::tests::Fault;
 use crate::mysql::history::Promotion;
+use crate::mysql::repairs::{Action, Repair};
 
 const DELAY: Duration = Duration::from_secs(30);
 const BROKEN: &[(usize, Fault)] = &[(1, Fault::DuplicateKey)];
@@ -81,6 +82,26 @@ fn short_problems_are_not_reported_and_a_flapping_one_is_reported_once() {
         }
         assert_eq!(titles.len(), expected, "{titles:?}");
     }
+}
+
+#[test]
+fn each_automatic_repair_is_announced_once() {
+    fn repaired(snapshot: &mut Snapshot, count: u64) {
+        let repair = |number| Repair {
+            at: String::new(),
+            node: "n2".to_owned(),
+            number,
+            action: Action::Rebuilt,
+            description: String::new(),
+        };
+        snapshot.repairs = (1..=count).rev().map(repair).collect();
+    }
+    let mut node = Node::default();
+    assert!(node.edited(0..30, &[], |it| repaired(it, 1)).is_empty());
+    assert_eq!(
+        node.edited(30..90, &[], |it| repaired(it, 3)),
+        ["Repaired automatically: n2"; 2]
+    );
 }
 
 #[test]

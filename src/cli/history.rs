@@ -8,15 +8,49 @@ use crate::health::problems::unreadable_state;
 use crate::health::promotions;
 use crate::mysql::dual_primary::incidents;
 use crate::mysql::history::{self, Promotion};
+use crate::mysql::repairs::{self, Repair};
 use crate::output::shown;
 use crate::output::{self, Colour};
 use crate::sys::clock;
 
-pub(super) fn run(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {
-    match context.topology() {
-        Topology::Standalone | Topology::SinglePrimary => list_promotions(context, count, json),
-        Topology::DualPrimary => list_incidents(context, count, json),
+#[derive(clap::Args)]
+pub(super) struct Options {
+    /// Number of entries to show
+    #[arg(default_value_t = 5)]
+    count: usize,
+    /// List only the automatic repairs
+    #[arg(long)]
+    repairs: bool,
+    /// Print the result as JSON; it has the automatic repairs only with --repairs
+    #[arg(long)]
+    json: bool,
+}
+
+pub(super) fn run(context: &ClusterContext, options: &Options) -> Result<Health> {
+    let (count, json) = (options.count, options.json);
+    let mut repairs = repairs::read(&context.configuration, &context.resource.id);
+    repairs.truncate(count);
+    let health = match context.topology() {
+        _ if options.repairs => Health::Fine,
+        Topology::Standalone | Topology::SinglePrimary => list_promotions(context, count, json)?,
+        Topology::DualPrimary => list_incidents(context, count, json)?,
+    };
+    match (options.repairs, json) {
+        (true, true) => output::say(&shown(&repairs)?),
+        (true, false) if repairs.is_empty() => output::say("No automatic repair is on record."),
+        (true, false) => repairs.iter().for_each(print_repair),
+        (false, false) if !repairs.is_empty() => {
+            output::say("\nAutomatic repairs:");
+            repairs.iter().for_each(print_repair);
+        }
+        (false, _) => {}
     }
+    Ok(health)
+}
+
+fn print_repair(repair: &Repair) {
+    let title = format!("{}  {}  ", clock::local(&repair.at), repair.node);
+    output::say_wrapped(&title, &repair.description);
 }
 
 fn list_incidents(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {

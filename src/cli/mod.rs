@@ -21,8 +21,9 @@ use crate::cluster::topology::Topology;
 use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::maintenance;
 use crate::observer;
-use crate::operations::{conflict, loss, rebuild, repair, standby, switchover, tune, verify};
+use crate::operations::{backup, conflict, loss, promotion, rebuild, repair, standby, switchover, tune, verify};
 use crate::output::{self, Consent};
 use crate::redact;
 use crate::remote::join;
@@ -89,19 +90,19 @@ enum Command {
         #[arg(long)]
         json: bool,
     },
-    /// List recent failovers and switchovers, with their cause, data loss and timing; with two primaries, crashes and fencing
-    History {
-        /// Number of entries to show
-        #[arg(default_value_t = 5)]
-        count: usize,
-        /// Print the result as JSON
-        #[arg(long)]
-        json: bool,
-    },
+    /// List recent failovers and switchovers (with two primaries: crashes and fencing), and automatic repairs
+    History(history::Options),
     /// Check failover readiness and suggest fixes
     Doctor(doctor::Options),
     /// Compare the rows of all nodes while applications write, and name the tables that differ
     Verify(verify::Options),
+    /// Show, set up or verify nightly backups and the archive of binary logs
+    Backup {
+        #[command(subcommand)]
+        command: Option<backup::Command>,
+    },
+    /// Start a scratch server with the data of an earlier moment (point-in-time recovery); never changes the live data
+    Restore(backup::restore::Options),
     /// Collect logs, configuration and state of all nodes in a support archive, with secrets redacted
     Report(report::Options),
     /// Show, configure or test alerts by mail, webhook or program
@@ -124,6 +125,8 @@ enum Command {
         #[command(flatten)]
         consent: Consent,
     },
+    /// Prefer a node for promotion, or exclude it from promotion
+    Promotion(promotion::Options),
     /// Stop the database on a node for maintenance, after a switchover if it is the primary
     #[command(visible_alias = "pause")]
     Standby {
@@ -209,6 +212,9 @@ enum Command {
         #[arg(long)]
         resign: bool,
     },
+    /// Repair this node automatically, and take its backups (baton-maintenance.service)
+    #[command(hide = true)]
+    Maintain,
     /// Run a task of `baton setup` on this node
     #[command(hide = true)]
     CarryOut,
@@ -285,7 +291,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
     }
     join::invite(&arguments.join)?;
     let limit = match arguments.command {
-        Command::Status { .. } | Command::Explain { .. } | Command::History { .. } => LOOK,
+        Command::Status { .. } | Command::Explain { .. } | Command::History(_) => LOOK,
         _ => PATIENT,
     };
     let context = || ClusterContext::find(arguments.resource.as_deref(), limit);
@@ -301,17 +307,21 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Status { json, watch: false } => status::run(&context()?, *json),
         Command::Status { watch: true, .. } => status::watch(context),
         Command::Explain { node, json } => explain::run(&context()?, node.as_deref(), *json),
-        Command::History { count, json } => history::run(&context()?, *count, *json),
+        Command::History(options) => history::run(&context()?, options),
         Command::Doctor(options) => doctor::run(context, *options),
         Command::Verify(options) => verify::run(&mut context()?, options),
+        Command::Backup { command } => backup::run(context(), command.as_ref()),
+        Command::Restore(options) => backup::restore::run(context(), options),
         Command::Report(options) => report::run(&context()?, options),
         Command::Alerts { command, json } => alerts::run(context, command.as_ref(), *json),
         Command::Serve(options) => serve::run(options, arguments.resource.as_deref()),
+        Command::Maintain => maintenance::run(),
         Command::Observe { resign: false } => observer::run(),
         Command::Observe { resign: true } => Ok(observer::resign()),
         Command::Switchover { node, dry_run, consent } => {
             switchover::run(&mut context()?, node.as_deref(), *dry_run, consent.yes)
         }
+        Command::Promotion(options) => promotion::run(&mut context()?, options),
         Command::Standby { node, consent } => standby::pause(&mut context()?, node, consent.yes),
         Command::Unstandby { node, .. } => standby::resume(&mut context()?, node),
         Command::Restart { node, consent } => standby::restart(&mut context()?, node.as_deref(), consent.yes),

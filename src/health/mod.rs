@@ -4,9 +4,11 @@
 //! `snapshot.rs` is the verdict for alerts and HTTP. `readiness/` has the checks of `baton doctor`, which also query the nodes.
 
 pub(crate) mod backlog;
+pub(crate) mod backups;
 pub(crate) mod comparison;
 mod dual_primary;
 pub(crate) mod failover;
+pub(crate) mod healing;
 mod hooks;
 pub(crate) mod notices;
 pub(crate) mod problems;

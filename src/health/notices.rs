@@ -46,6 +46,8 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         };
         found.push(Problem::on(node, text, Some(next)).coded(Code::RestartNeeded));
     }
+    found.extend(super::promotions::repeated_failovers(context));
+    found.extend(super::backups::notices(context, &overview.backups));
     found.extend(comparison::skipped(&comparison::record(context)));
     found
 }

@@ -63,6 +63,10 @@ pub(crate) enum ProblemKind {
     Conflict,
     /// `baton verify` has found rows that differ between the nodes.
     DataDiffers,
+    /// The primary has failed several times within an hour.
+    RepeatedFailovers,
+    /// A backup or the archiving of binary logs has failed, or is overdue.
+    Backup,
     /// Anything else.
     #[default]
     #[serde(other)]
@@ -87,6 +91,8 @@ impl ProblemKind {
             Code::Maintenance | Code::Standby => ProblemKind::Maintenance,
             Code::Conflict => ProblemKind::Conflict,
             Code::DataDiffers => ProblemKind::DataDiffers,
+            Code::RepeatedFailovers => ProblemKind::RepeatedFailovers,
+            Code::BackupFailed | Code::BackupOverdue => ProblemKind::Backup,
             _ => ProblemKind::Other,
         }
     }
@@ -222,6 +228,10 @@ fn idle(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<Pr
     }
     // Only a rebuild publishes a condition for a node in standby.
     if let Some(condition) = overview.member(name).and_then(|member| member.condition.as_ref()) {
+        if condition.code == Code::SelfHealing {
+            let problem = Problem::on(name, &condition.reason, None).coded(condition.code);
+            return Some(problem.of_kind(ProblemKind::Maintenance));
+        }
         text += &format!(": {}", condition.reason);
         next = condition.cure.map_or(next, |cure| cure_command(cure, name));
     }

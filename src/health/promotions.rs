@@ -1,9 +1,12 @@
 //! The history of promotions, as the commands, the status page and the alerts present it.
 
+use super::problems::Problem;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::seconds;
 use crate::mysql::history::{self, Promotion};
 use crate::mysql::stored;
+use crate::sys::clock;
 
 /// Newest first.
 pub(crate) fn recent(context: &ClusterContext) -> Vec<Promotion> {
@@ -15,6 +18,22 @@ pub(crate) fn recent(context: &ClusterContext) -> Vec<Promotion> {
     }
     promotions.reverse();
     promotions
+}
+
+/// Each failover is harmless by itself, but a series has a cause that somebody must find.
+pub(super) fn repeated_failovers(context: &ClusterContext) -> Option<Problem> {
+    const REPEATED: usize = 3;
+    const PERIOD_SECONDS: i64 = 3600;
+    // An entry that is not recorded yet may still turn out to be a switchover.
+    let mut failovers = stored::history(&context.configuration, &context.resource.id).ok()?;
+    failovers.retain(|promotion| {
+        let age = clock::unix_seconds_of(&promotion.at).map(|at| context.observed_at - at);
+        promotion.from.is_some() && !promotion.is_planned() && age.is_some_and(|age| age < PERIOD_SECONDS)
+    });
+    let count = failovers.len();
+    let text = format!("there were {count} failovers in the last hour. Look for a common cause:");
+    let problem = Problem::everywhere(text, Some(format!("baton history {count}"))).coded(Code::RepeatedFailovers);
+    (count >= REPEATED).then_some(problem)
 }
 
 /// The cause, the data loss and the downtime.

@@ -7,6 +7,7 @@ use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Condition, Cure, FailedAction, Member, Overview};
 use crate::mysql::admin::provision::ADMIN_PASSWORD_FILE;
+use crate::mysql::heals_itself;
 
 pub(super) fn all(
     context: &ClusterContext,
@@ -89,6 +90,11 @@ pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Me
             let text = format!("the server failed to start: {}", reason.trim_end_matches('.'));
             match failure.and_then(|failure| failure.cure) {
                 Some(cure) => (Code::StartFailed, text, cure_command(cure, node)),
+                None if heals_itself(&context.resource) => (
+                    Code::StartFailed,
+                    text + ". Fix the cause. The start is retried with growing pauses; to retry it now:",
+                    cleanup,
+                ),
                 None => (
                     Code::StartFailed,
                     text + ". Fix the cause, then let Pacemaker try again:",

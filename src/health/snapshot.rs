@@ -11,6 +11,7 @@ use super::{dual_primary, promotions};
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::Overview;
 use crate::mysql::history::Promotion;
+use crate::mysql::repairs::{self, Repair};
 use crate::mysql::stored;
 use crate::redact::scrub::Scrubber;
 use crate::redact::{redact_hook_output, redact_row_data};
@@ -39,6 +40,9 @@ pub(crate) struct Snapshot {
     pub(crate) status: Summary,
     /// Newest first.
     pub(crate) history: Vec<Promotion>,
+    /// Newest first. For alerts only.
+    #[serde(skip)]
+    pub(crate) repairs: Vec<Repair>,
     /// The last epoch whose entry in the history is final.
     pub(crate) recorded_epoch: u64,
     /// See [`dual_primary::is_behind_peer`].
@@ -64,6 +68,7 @@ impl Snapshot {
             is_behind_peer: dual_primary::is_behind_peer(context, &summary),
             status: redacted(summary, context),
             history: promotions::recent(context),
+            repairs: repairs::read(&context.configuration, &context.resource.id),
             recorded_epoch: recorded.last().map_or(0, |promotion| promotion.epoch),
             is_draining: false,
         }

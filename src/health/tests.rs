@@ -18,6 +18,7 @@ use crate::mysql::admin::overview::{Access, ActionFailure, Cure, FailedAction, H
 use crate::sys::deadline::Deadline;
 
 mod causes;
+mod maintenance;
 
 const PAIR: &[&str] = &["n1", "n2"];
 const THREE: &[&str] = &["n1", "n2", "n3"];
@@ -49,6 +50,7 @@ fn cluster_with(nodes: &[&str], edit: (&str, &str)) -> (ClusterContext, Overview
             promoted: *node == "n1",
             managed: true,
             blocked: false,
+            pending: false,
             nodes: vec![(*node).to_owned()],
         });
     }
@@ -61,6 +63,7 @@ fn cluster_with(nodes: &[&str], edit: (&str, &str)) -> (ClusterContext, Overview
         pacemaker_runs: true,
         votes: None,
         patience: Duration::ZERO,
+        observed_at: 0,
         configuration,
         resource,
     };

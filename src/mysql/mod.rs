@@ -6,6 +6,7 @@
 
 pub(crate) mod admin;
 mod agent;
+pub(crate) mod backup;
 mod config;
 mod connection;
 mod decide;
@@ -16,12 +17,15 @@ pub(crate) mod history;
 mod node;
 #[cfg(test)]
 mod parser_tests;
+pub(crate) mod repairs;
 pub(crate) mod reseed;
 pub(crate) mod server;
 mod state;
 pub(crate) mod stored;
 pub(crate) mod verify;
 
+pub(crate) use agent::host::directory as state_directory;
+pub(crate) use config::{SELF_HEAL, heals_itself};
 pub(crate) use decide::score;
 
 use std::path::Path;

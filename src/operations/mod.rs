@@ -1,8 +1,11 @@
 //! Changes to a running cluster, one file per task. The command line and setup both use them.
 
+pub(crate) mod backup;
 pub(crate) mod conflict;
+pub(crate) mod heal;
 pub(crate) mod loss;
 pub(crate) mod peer;
+pub(crate) mod promotion;
 pub(crate) mod rebuild;
 mod recheck;
 pub(crate) mod repair;

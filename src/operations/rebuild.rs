@@ -1,5 +1,6 @@
 //! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
 
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use super::standby::{pause_now, resume};
@@ -9,12 +10,14 @@ use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
-use crate::mysql::admin::overview::{Cure, Member, Overview, Position};
+use crate::mysql::admin::overview::{Cure, Member, Overview, Position, Series};
 use crate::mysql::dual_primary::resolve;
+use crate::mysql::repairs::{self, Action};
 use crate::mysql::reseed::{self, OldData};
-use crate::mysql::verify;
+use crate::mysql::{state_directory, verify};
 use crate::output::{self, Bar, confirm};
 use crate::remote;
+use crate::sys::files::{self, Lock};
 
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Options {
@@ -96,6 +99,9 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         // Pacemaker kills the whole process group of an action that takes too long.
         nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
     }
+    let Some(_lock) = try_lock(context)? else {
+        return refuse(&format!("{node} is being rebuilt already: see baton status."));
+    };
     context.settle()?;
     let told = match plan(context, options, options.from.as_deref())? {
         Answer::Yes(plan) => plan,
@@ -115,20 +121,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         }
         Answer::No(reason) => return refuse(&format!("The cluster state has changed in the meantime: {reason}")),
     };
-    if context.topology() == Topology::DualPrimary {
-        let attribute = discarded_attribute(&context.resource.id);
-        context.change(
-            "attrd_updater",
-            &["--node", node, "--name", &attribute, "--update", "1"],
-        )?;
-        // The copy must contain all that the donor will ever apply from this node: a server skips transactions with its own
-        // `server_id`.
-        pause_now(context, node)?;
-        peer::await_applied(context, &plan.from)?;
-        resolve::abandon(&context.resource.id)?;
-    } else {
-        pause_now(context, node)?;
-    }
+    take_out_of_service(context, node, &plan.from)?;
     if let Err(error) = fetch(context, node, &plan.from, options.old_data()) {
         let next = match reseed::is_whole(&context.resource, node) {
             true => format!("{node} is in standby, and its previous data is unchanged: baton unstandby {node}"),
@@ -141,8 +134,44 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     context.refresh()?;
     let health = resume(context, node)?;
     verify::record::note_copy(&context.tools, &context.resource.id, node, &plan.from)?;
+    if options.unasked {
+        let description = format!("rebuilt from {}, because on_divergence=rebuild is set", plan.from);
+        repairs::record(&context.tools, &context.resource.id, node, Action::Rebuilt, description)?;
+    }
     list_kept(context, node)?;
     Ok(health)
+}
+
+fn take_out_of_service(context: &mut ClusterContext, node: &str, donor: &str) -> Result<()> {
+    // From here on, the standby is the administrator's.
+    files::remove(&marker(context))?;
+    if context.topology() == Topology::DualPrimary {
+        let attribute = discarded_attribute(&context.resource.id);
+        context.change(
+            "attrd_updater",
+            &["--node", node, "--name", &attribute, "--update", "1"],
+        )?;
+        // The copy must contain all that the donor will ever apply from this node: a server skips transactions with its own
+        // `server_id`.
+        pause_now(context, node)?;
+        peer::await_applied(context, donor)?;
+        resolve::abandon(&context.resource.id)?;
+    } else {
+        pause_now(context, node)?;
+    }
+    Ok(())
+}
+
+/// Held for the whole of a rebuild of this node.
+pub(super) fn try_lock(context: &ClusterContext) -> Result<Option<Lock>> {
+    let directory = Path::new(files::RUN_DIRECTORY);
+    files::private_directory(directory)?;
+    Lock::try_take(&directory.join(format!("{}.rebuild.lock", context.resource.id)))
+}
+
+/// Exists while an automatic rebuild is unfinished, and has its cause.
+pub(super) fn marker(context: &ClusterContext) -> PathBuf {
+    state_directory(&context.resource.id).join("automatic-rebuild")
 }
 
 fn list_kept(context: &ClusterContext, node: &str) -> Result<()> {
@@ -176,7 +205,7 @@ fn plan(context: &ClusterContext, options: &Options, wanted_source: Option<&str>
     if let Some(reason) = reseed::obstacle(&context.resource, node)? {
         return no(&format!("{reason}."));
     }
-    if options.old_data() == OldData::Keep && !reseed::has_room(&context.resource, node)? {
+    if options.old_data() == OldData::Keep && !reseed::has_room(&context.resource, node, OldData::Keep)? {
         list_kept(context, node)?;
         return no(&format!(
             "{node} has too little disk space to keep its current data beside the copy. Free up space, or DELETE that data, \
@@ -215,6 +244,7 @@ fn describe(node: &str, plan: &Plan, old: OldData) {
     say(match old {
         OldData::Keep => "The current data is kept in .baton/old in the data directory.",
         OldData::KeepForSetup => "The current data is kept in .baton/before-setup-* in the data directory.",
+        OldData::KeepUntilNextTime => "The current data is kept in .baton/automatic in the data directory.",
         OldData::Discard => "The current data is DELETED first. Anything that only this node has is LOST.",
     });
     if let Some(position) = &plan.own {
@@ -254,7 +284,7 @@ fn hindrance(context: &ClusterContext, overview: &Overview, node: &str, old: boo
     })
 }
 
-fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldData) -> Result<()> {
+pub(super) fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldData) -> Result<()> {
     let began = Instant::now();
     let mut bar = Bar::new(&format!("{from} -> {node}"));
     let call = || context.probe(from);
@@ -267,7 +297,12 @@ fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldData) -> Resu
 }
 
 /// A replica that works, or else the primary.
-fn source(context: &ClusterContext, overview: &Overview, node: &str, wanted: Option<&str>) -> Result<Answer<String>> {
+pub(super) fn source(
+    context: &ClusterContext,
+    overview: &Overview,
+    node: &str,
+    wanted: Option<&str>,
+) -> Result<Answer<String>> {
     let is_primary = |name: &str| context.is_primary(name);
     let mut able: Vec<&str> = Vec::new();
     for member in &overview.members {
@@ -280,7 +315,15 @@ fn source(context: &ClusterContext, overview: &Overview, node: &str, wanted: Opt
             able.push(&member.node);
         }
     }
-    able.sort_by_key(|name| is_primary(name));
+    // During a rolling upgrade, a copy from another release series may be unusable.
+    let version = |name: &str| overview.member(name).and_then(Member::version);
+    let is_other_series = |name: &str| {
+        version(node)
+            .zip(version(name))
+            .and_then(|(own, its)| Series::of(own, its))
+            .is_some()
+    };
+    able.sort_by_key(|name| (is_other_series(name), is_primary(name)));
     let mut reason = match wanted {
         Some(wanted) => format!("{wanted} cannot be the donor for {node}: baton explain {wanted}"),
         None => "No other node can be the donor: baton explain".to_owned(),

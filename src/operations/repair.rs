@@ -3,7 +3,7 @@
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
-use crate::mysql::admin::repair::{Conflict, Errant, Place, Refusal, Replica};
+use crate::mysql::admin::repair::{Conflict, Errant, Keep, Place, Refusal, Replica};
 use crate::output::{self, Colour};
 use crate::remote;
 
@@ -54,7 +54,7 @@ fn remove_errant(replica: &Replica, node: &str, errant: &Errant, yes: bool) -> R
     if !output::confirm("Remove them?", yes)? {
         return Ok(Health::Degraded);
     }
-    let Some(kept) = replica.remove_errant(errant)? else {
+    let Some(kept) = replica.remove_errant(errant, Keep::Forever)? else {
         return Ok(changed_meanwhile(node));
     };
     output::say(&format!(

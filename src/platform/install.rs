@@ -21,7 +21,12 @@ pub(crate) const LINKS: [&str; 4] = [
 ];
 pub(crate) const HANDOVER_FILE: &str = "/usr/lib/systemd/system/baton-handover.service";
 /// The files that belong to this binary: path, mode and text.
-const PROGRAM_FILES: [(&str, u32, &str); 7] = [
+const PROGRAM_FILES: [(&str, u32, &str); 8] = [
+    (
+        "/usr/lib/systemd/system/baton-maintenance.service",
+        0o644,
+        include_str!("../../packaging/baton-maintenance.service"),
+    ),
     (
         "/usr/lib/systemd/system/baton-verify.service",
         0o644,
@@ -90,6 +95,10 @@ pub(crate) fn install() -> Result<()> {
         if !Path::new(path).exists() {
             files::install(Path::new(path), text.as_bytes(), 0o644)?;
         }
+    }
+    // Otherwise it starts with Pacemaker.
+    if systemd::is_active("pacemaker.service") {
+        systemd::Verb::Start.apply(&[systemd::MAINTENANCE])?;
     }
     Ok(())
 }

@@ -21,6 +21,7 @@ use unit_file::Setting;
 pub(crate) const CLUSTER: [&str; 3] = ["corosync.service", "pacemaker.service", "baton-handover.service"];
 pub(crate) const VERIFY_TIMER: &str = "baton-verify.timer";
 pub(crate) const OBSERVER: &str = "baton-observer.service";
+pub(crate) const MAINTENANCE: &str = "baton-maintenance.service";
 pub(crate) const SERVE: &str = "baton-serve.service";
 pub(crate) const KEEPALIVED: &str = "keepalived.service";
 /// The names under which distributions ship their database unit.

@@ -267,13 +267,14 @@ impl Run<'_> {
     }
 
     /// Waits until all servers replicate, while clients go on writing. A node that was hit may be quarantined for what it
-    /// committed and nobody confirmed: it gets the primary's data, as an administrator would do it.
+    /// committed and nobody confirmed. Unless the cluster heals itself, it is rebuilt as an administrator would do it.
     pub(crate) fn replicating(&mut self) -> Result<()> {
         let (lab, screen) = (self.fixture.lab, self.fixture.screen);
         loop {
             let quarantined = screen.wait("waiting until all nodes are back", WHOLE, || {
                 match health::servers(lab) {
                     Ok(_) => Ok(None),
+                    Err(problem) if self.fixture.heals_itself => Err(problem),
                     Err(problem) => self.quarantined().map(Some).ok_or(problem),
                 }
             })?;

@@ -31,6 +31,8 @@ pub(crate) const FIRST_WRITE: &str = "first commit after the interruption";
 const NO_DNS: &str = "printf '[mysqld]\\nskip_name_resolve\\n' >/etc/mysql/conf.d/lab.cnf";
 /// All that `baton doctor` may say about a new cluster: one finding, and advice about the lab's fencing.
 const EXPECTED_BY_DOCTOR: [&str; 2] = ["fencing-untested", "single-fence-device"];
+const HEALS_ITSELF: &str =
+    "systemctl is-active baton-maintenance && crm_resource --resource db --get-parameter self_heal";
 /// Scenarios use larger identities for rows of their own.
 const LAST_WRITER: &str = "SELECT COALESCE(MAX(writer), 0) FROM app.writes WHERE writer < 4000000000";
 
@@ -49,6 +51,8 @@ pub(crate) struct Fixture<'a> {
     next_writer: u32,
     /// Who is primary, when nothing is missing.
     primary: Option<Node>,
+    /// Otherwise the harness types what an administrator would: the nodes have no systemd, or an old release.
+    pub(crate) heals_itself: bool,
 }
 
 impl<'a> Fixture<'a> {
@@ -105,6 +109,7 @@ impl<'a> Fixture<'a> {
             pace: Pace::Light,
             next_writer: 0,
             primary: None,
+            heals_itself: lab.shell(Node::FIRST, HEALS_ITSELF).is_ok(),
         };
         let primary = fixture.whole()?;
         let last: u32 = sql::ask(&mut sql::visit(lab, primary, Account::App)?, primary, LAST_WRITER)?;
@@ -117,8 +122,7 @@ impl<'a> Fixture<'a> {
     pub(crate) fn whole(&self) -> Result<Node> {
         self.screen.wait("waiting for a healthy cluster", WHOLE, || {
             let (primary, view) = health::whole(self.lab)?;
-            // It is shown until an administrator has read it.
-            if !view.failures.is_empty() {
+            if !self.heals_itself && !view.failures.is_empty() {
                 self.lab.exec_anywhere(&["crm_resource", "--cleanup"])?;
             }
             view.left_over(self.lab).map_or(Ok(primary), Err)

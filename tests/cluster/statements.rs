@@ -19,12 +19,6 @@ pub(crate) const ERRANT_TRANSACTION: Words = Words {
     mysql: "SET GLOBAL super_read_only = OFF; INSERT INTO app.writes VALUES (4000000000, 2); \
             SET GLOBAL super_read_only = ON",
 };
-/// What the cluster says of a replica on which a transaction without data was made by hand. MariaDB numbers it like
-/// the primary's next one, which then cannot be executed; in MySQL it is one more that the primary does not have.
-pub(crate) const SAID_OF_FLUSHED: Words = Words {
-    mariadb: "the replica cannot apply a transaction: error 1950",
-    mysql: "does not have",
-};
 /// Settings that would open a server at its next start.
 pub(crate) const OPEN_AT_BOOT: Words = Words {
     mariadb: "printf '%s\n' '[mariadbd]' read_only=OFF event_scheduler=ON rpl_semi_sync_master_enabled=ON \

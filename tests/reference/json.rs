@@ -38,6 +38,10 @@ pub(super) fn page() -> String {
             "history with two primaries",
             "An array with one object for each incident, newest first.",
         ),
+        section::<crate::mysql::repairs::Repair>(
+            "history --repairs",
+            "An array with one object for each automatic repair, newest first.",
+        ),
         section::<Diagnosis>("doctor", "One object."),
         section::<Report>("verify", "One object."),
         section::<alerts::Report>("alerts", "One object."),

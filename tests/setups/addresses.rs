@@ -83,7 +83,7 @@ pub(super) fn start_reading(nodes: &Nodes) -> ReadingClient<'_> {
 /// Afterwards. The address stays on n2 through its promotion, and moves once, when n1 has become a replica. Only that move may
 /// interrupt the reads.
 pub(super) fn check_reads_after_failover(client: ReadingClient<'_>) {
-    client.0.recover("n1");
+    client.0.recover();
     client.wait_for("n1 replica");
     let reads = client.stop();
     assert_eq!(reads.servers, ["n2 replica", "n2 primary", "n1 replica"], "{reads:?}");

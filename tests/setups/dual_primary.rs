@@ -138,7 +138,7 @@ fn check_history(nodes: &Nodes) {
         "n1",
         "crm_attribute --name baton-db-incidents --query | grep server-failed",
     );
-    nodes.run_on_n1("crm_resource --cleanup --resource db");
+    nodes.until("n1", "! crm_mon --output-as=xml | grep '<failure '");
     let history = nodes.run_on("n2", "baton history");
     assert!(
         history.contains("n1  the server failed: the server is not running"),

@@ -164,17 +164,8 @@ impl Nodes {
         nodes.iter().for_each(|node| self.lab(&["poweron", node]));
     }
 
-    /// Waits for a healthy cluster after this primary crashed under load. MySQL keeps a commit that was in progress and never
-    /// reached the replica, so it may need a rebuild.
-    pub(crate) fn recover(&self, node: &str) {
-        if self.lab.family() == Family::MySql {
-            let rebuild = format!("baton rebuild {node}");
-            self.until(
-                "n1",
-                &format!("baton status >/tmp/status || grep '{rebuild}' /tmp/status"),
-            );
-            self.run_on_n1(&format!("if grep '{rebuild}' /tmp/status; then {rebuild} --yes; fi"));
-        }
+    /// Waits for a healthy cluster after a crash of the primary.
+    pub(crate) fn recover(&self) {
         self.until("n1", "baton status");
     }
 }

@@ -41,6 +41,8 @@ impl World {
         let machine = self.machine(node);
         let record = Rc::make_mut(&mut machine.record);
         let differs = machine.server.unacknowledged != record.unacknowledged;
+        // Only self-healing reads it.
+        record.demoted_at = crate::mysql::gtid::Position::default();
         (record.unacknowledged, machine.server.unacknowledged) = (0, u64::from(differs));
     }
 

@@ -15,7 +15,8 @@ const FILE_LINES: usize = 400;
 const FUNCTION_LINES: usize = 70;
 const SLICES: [&str; 3] = ["mysql", "floating_ip", "fence"];
 /// Everything that decides: the same input gives the same answer.
-const PURE: [&str; 23] = [
+const PURE: [&str; 24] = [
+    "src/mysql/backup/plan.rs",
     "src/alerts/detect.rs",
     "src/alerts/ledger.rs",
     "src/serve/checks.rs",

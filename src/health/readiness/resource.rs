@@ -9,7 +9,7 @@ use crate::cluster::topology::Topology;
 use crate::cluster::xml::Element;
 use crate::code::Code;
 use crate::context::ClusterContext;
-use crate::mysql::{AGENT, dual_primary};
+use crate::mysql::{AGENT, SELF_HEAL, dual_primary};
 use crate::ocf::params::parse_time;
 
 /// Pacemaker's timeout where nothing sets one.
@@ -25,7 +25,23 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     found.extend(monitors(context));
     found.extend(operations(context));
     found.extend(threshold);
+    found.extend(self_healing(context));
     found
+}
+
+/// An administrator who has set it to false has decided.
+fn self_healing(context: &ClusterContext) -> Option<Finding> {
+    let resource = &context.resource;
+    if resource.parameters.contains_key(SELF_HEAL) || !context.topology().has_replication() {
+        return None;
+    }
+    let text = format!(
+        "self-healing is off, so after some failures the cluster stays degraded until somebody types a command. Once all \
+         nodes run this version of baton, turn it on (or set {SELF_HEAL}=false to keep it off):"
+    );
+    let set = ["--set-parameter", SELF_HEAL, "--parameter-value", "true"];
+    let fix = [&["crm_resource", "--resource", &resource.id][..], &set].concat();
+    Some(Finding::degraded(Code::NoSelfHealing, text).fix(&fix))
 }
 
 fn clone(context: &ClusterContext) -> Vec<Finding> {

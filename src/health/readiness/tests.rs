@@ -22,7 +22,8 @@ const HEALTHY: &str = r#"<cib><configuration><crm_config><cluster_property_set i
 <clone id="db-clone"><meta_attributes><nvpair name="promotable" value="true"/><nvpair name="promoted-max" value="1"/>
 <nvpair name="clone-max" value="3"/>
 <nvpair name="notify" value="true"/>
-</meta_attributes><primitive id="db" class="ocf" provider="baton" type="mysql"><operations>
+</meta_attributes><primitive id="db" class="ocf" provider="baton" type="mysql">
+<instance_attributes><nvpair name="self_heal" value="true"/></instance_attributes><operations>
 <op name="start" timeout="300s" interval="0s" id="db-start-0s"/>
 <op name="stop" timeout="120s" interval="0s" id="db-stop-0s"/>
 <op name="promote" timeout="180s" interval="0s" on-fail="demote" id="db-promote-0s"/>
@@ -72,6 +73,7 @@ fn context(cib: &str, votes: Votes) -> ClusterContext {
         votes: Some(votes),
         resource: resource.unwrap(),
         patience: Duration::ZERO,
+        observed_at: 0,
         configuration,
     }
 }

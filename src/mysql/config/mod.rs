@@ -18,6 +18,8 @@ use crate::ocf::env::Context;
 use crate::ocf::params::{Kind, Param, Params, Strictness, assignments};
 use credentials::{Credentials, Password, Secret, Tls};
 
+pub(crate) const SELF_HEAL: &str = "self_heal";
+
 pub(super) const PARAMS: &[Param] = &[
     Param::new("binary", Kind::Text, ""),
     Param::new("config", Kind::Path, ""),
@@ -46,6 +48,7 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("hang_timeout", Kind::Time, "3s"),
     Param::new("connectivity_check", Kind::Ip, ""),
     Param::new("write_timeout", Kind::Time, "5s"),
+    Param::new(SELF_HEAL, Kind::Boolean, "false"),
     Param::new("replication", Kind::Choice(&["semi-sync", "async"]), "semi-sync"),
     Param::new("loss", Kind::Choice(&["never", "bounded"]), "never"),
     Param::new("on_divergence", Kind::Choice(&["quarantine", "rebuild"]), "quarantine"),
@@ -58,8 +61,8 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("post_demote_hook", Kind::Path, ""),
     Param::new("hook_timeout", Kind::Time, "10s"),
 ];
-/// Those that `ocf:baton:dual-primary` has too: all up to `write_timeout`.
-pub(super) const PARAMS_WITHOUT_ROLES: &[Param] = PARAMS.split_at(27).0;
+/// Those that `ocf:baton:dual-primary` has too: all up to `self_heal`.
+pub(super) const PARAMS_WITHOUT_ROLES: &[Param] = PARAMS.split_at(28).0;
 
 /// The parameters that decisions need.
 #[derive(Debug, Clone, Copy)]
@@ -118,6 +121,8 @@ pub(crate) struct Config {
     pub(crate) reader_attribute: Option<String>,
     /// Whether a quarantined node gets new data without being asked for.
     pub(crate) rebuilds: bool,
+    /// Whether `baton-maintenance.service` repairs what it safely can.
+    pub(crate) self_heal: bool,
     /// Whether the primary runs events.
     pub(crate) event_scheduler: bool,
     /// How long a promotion may make no progress; none: until its timeout.
@@ -143,6 +148,10 @@ pub(super) fn of(resource: &Resource, own_name: &str, limit: Duration) -> Result
     let context = resource.context(own_name, limit, PARAMS)?;
     let config = Config::from(&context)?;
     Ok((context, config))
+}
+
+pub(crate) fn heals_itself(resource: &Resource) -> bool {
+    of(resource, "", Duration::ZERO).is_ok_and(|(_, config)| config.self_heal)
 }
 
 impl Config {
@@ -194,6 +203,7 @@ impl Config {
             trusted: words("trusted_accounts"),
             reader_attribute: params.text("reader_attribute").map(str::to_owned),
             rebuilds: text("on_divergence") == "rebuild",
+            self_heal: params.boolean(SELF_HEAL)?,
             event_scheduler: params.boolean("event_scheduler")?,
             apply_stall_timeout: params.time("apply_stall_timeout")?,
             hang_timeout: time("hang_timeout")?,

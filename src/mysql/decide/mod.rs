@@ -8,6 +8,7 @@ pub(crate) mod backlog;
 pub(crate) mod candidacy;
 pub(crate) mod completeness;
 pub(crate) mod connectivity;
+pub(crate) mod dispensable;
 pub(crate) mod events;
 pub(crate) mod follow;
 pub(crate) mod health;

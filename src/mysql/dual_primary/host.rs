@@ -170,7 +170,7 @@ impl Pair for PairHost<'_> {
 
     fn keep_relay_log(&self) -> Result<String> {
         let place = Place::of_applier(&mut self.connection()?)?;
-        log_files::keep(&place.file.with_extension(""))
+        log_files::keep(&place.file.with_extension(""), log_files::Keep::Forever)
     }
 
     fn make_read_only(&self) -> Result<()> {

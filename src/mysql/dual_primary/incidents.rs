@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::host::PairHost;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::escape_non_ascii;
 use crate::cluster::status::{FenceResult, Status};
+use crate::cluster::{Cluster, escape_non_ascii};
 use crate::error::{Error, Result};
 use crate::format;
 use crate::mysql::agent::host::fact;
@@ -100,15 +100,20 @@ pub(super) fn record(pair: &PairHost<'_>, outcome: &Outcome) -> Result<()> {
     if pair.host.connect()?.observe()?.read_only {
         return Ok(());
     }
-    let cib = pair.cluster.configuration()?;
-    let incidents = all(&cib, Some(&pair.cluster.status()?), instance);
-    if incidents != stored(&cib, instance) {
-        let entries: Vec<_> = incidents.iter().map(format::versioned).collect();
-        let json = serde_json::to_string(&entries).map_err(|error| Error::os("encoding the history", error))?;
-        pair.cluster
-            .set_property(&fact(instance, OPTION), &escape_non_ascii(&json))?;
-    }
+    store(&pair.cluster, instance)?;
     host.mark_as(OPTION, "recorded")
+}
+
+/// Copies what Pacemaker knows now.
+pub(crate) fn store(cluster: &Cluster, resource: &str) -> Result<()> {
+    let cib = cluster.configuration()?;
+    let incidents = all(&cib, Some(&cluster.status()?), resource);
+    if incidents == stored(&cib, resource) {
+        return Ok(());
+    }
+    let entries: Vec<_> = incidents.iter().map(format::versioned).collect();
+    let json = serde_json::to_string(&entries).map_err(|error| Error::os("encoding the history", error))?;
+    cluster.set_property(&fact(resource, OPTION), &escape_non_ascii(&json))
 }
 
 /// Makes a later monitor ask Pacemaker again.

@@ -19,6 +19,8 @@ use crate::sys::deadline::Deadline;
 
 /// The data that were there before those that came last.
 const OLD: &str = "old";
+/// The same for an automatic rebuild, until the next one.
+const AUTOMATIC: &str = "automatic";
 /// Prefixes of directories that baton never deletes. A Unix time follows.
 const BEFORE_SETUP: &str = "before-setup-";
 const BEFORE_REBUILD: &str = "before-rebuild-";
@@ -43,12 +45,18 @@ pub(super) const LOGS: &str = "logs";
 pub(super) const LOGS_BACK: &str = "logs-back";
 /// Moves the files that belong in a [`Location`] there from the data directory.
 const PLACE: &str = "place";
+/// See [`remove_tablespace_links`].
+const UNLINK: &str = "unlink-tablespaces";
 /// Says that the new data are whole.
 pub(crate) const END: &str = "end";
 /// Deletes the files that [`LOGS`] has just put aside.
 pub(super) const DISCARD_LOGS: &str = "discard-logs";
 /// Renames the old data to a `before-setup-` directory, which does not block an automatic rebuild.
 pub(super) const ARCHIVE: &str = "archive";
+/// Deletes what the last automatic rebuild kept.
+pub(super) const DISCARD_AUTOMATIC: &str = "discard-automatic";
+/// Puts the old data in its place.
+pub(super) const KEEP_AUTOMATIC: &str = "keep-automatic";
 /// Says that new data have to come before a server may start.
 pub(crate) const AWAIT: &str = "await";
 
@@ -60,6 +68,10 @@ pub(in crate::mysql) fn new_data(datadir: &Path) -> PathBuf {
 /// Where the data are kept that were there before.
 pub(super) fn old_data(datadir: &Path) -> PathBuf {
     datadir.join(OWN).join(OLD)
+}
+
+pub(super) fn automatic_data(datadir: &Path) -> PathBuf {
+    datadir.join(OWN).join(AUTOMATIC)
 }
 
 /// Where a MySQL server works that fetches them.
@@ -91,6 +103,11 @@ pub(super) fn place(config: &Config, location: &Location) -> Result<()> {
     run_with(config, PLACE, [&directories, &location.patterns[..]].concat())
 }
 
+/// Keeps a server on this copy from opening the live server's files.
+pub(super) fn unlink_tablespaces(config: &Config, copy: &Path) -> Result<()> {
+    run_with(config, UNLINK, vec![copy.display().to_string()])
+}
+
 fn run_with(config: &Config, step: &str, arguments: Vec<String>) -> Result<()> {
     Command::new("/proc/self/exe")
         .args(["mysql", FILES, step])
@@ -114,9 +131,12 @@ pub(super) fn main(step: &str, datadir: &Path, arguments: &[String]) -> Result<(
         RESTORE => restore(datadir, &own, keys),
         LOGS => put_logs_aside(datadir, arguments),
         LOGS_BACK => put_logs_back(datadir, arguments),
+        UNLINK => remove_tablespace_links(datadir),
         END => end(&own),
         DISCARD_LOGS => remove(&old_data(datadir)),
         ARCHIVE => archive(&old_data(datadir), BEFORE_SETUP),
+        DISCARD_AUTOMATIC => remove(&automatic_data(datadir)),
+        KEEP_AUTOMATIC => keep_automatic(datadir),
         AWAIT if check_whole(datadir).is_ok() => keep_old(&own)
             .and_then(|()| begin(datadir))
             .and_then(|()| std::fs::write(own.join(LEAVING), "")),
@@ -145,6 +165,14 @@ fn archive(directory: &Path, prefix: &str) -> std::io::Result<()> {
 /// Preserves what an earlier rebuild has put aside.
 fn keep_old(own: &Path) -> std::io::Result<()> {
     archive(&own.join(OLD), BEFORE_REBUILD)
+}
+
+fn keep_automatic(directory: &Path) -> std::io::Result<()> {
+    if !old_data(directory).exists() {
+        return Ok(());
+    }
+    remove(&automatic_data(directory))?;
+    std::fs::rename(old_data(directory), automatic_data(directory))
 }
 
 fn begin(datadir: &Path) -> std::io::Result<()> {

@@ -13,10 +13,11 @@ pub(crate) mod files;
 pub(crate) mod give;
 mod keys;
 mod layout;
+pub(crate) mod local;
+mod old_data;
 mod take;
 mod version;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -26,6 +27,8 @@ use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
 use self::layout::{Format, Location};
+use self::old_data::make_room;
+pub(crate) use self::old_data::{OldData, has_old, has_room, kept};
 use super::agent::host::{Host, fact};
 use super::config::{self, Config, PARAMS};
 use super::dialect::{self, Family, Product};
@@ -38,7 +41,7 @@ use crate::code::Code;
 use crate::error::{Error, Result};
 use crate::ocf::env::{Context, Env};
 use crate::ocf::log;
-use crate::sys::{self, deadline::Deadline};
+use crate::sys::deadline::Deadline;
 
 /// After this time without a byte, the other side is given up.
 const SILENCE: Duration = Duration::from_secs(300);
@@ -100,35 +103,6 @@ pub(crate) struct Progress {
     pub(crate) total: u64,
 }
 
-/// What a rebuild does with the data that it replaces. Equal GTIDs do not prove that another node has the same rows, so only an
-/// administrator can choose to discard it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OldData {
-    /// Moves it to `.baton/old`.
-    Keep,
-    /// Moves it to `.baton/before-setup-TIME`.
-    KeepForSetup,
-    /// Deletes it once the donor has accepted the request.
-    Discard,
-}
-
-/// Whether this node can keep its old data while as much arrives.
-///
-/// # Errors
-/// When the resource's parameters are not valid.
-pub(crate) fn has_room(resource: &Resource, own_name: &str) -> Result<bool> {
-    let (_, config) = config::of(resource, own_name, LONGEST)?;
-    let datadir = &config.datadir;
-    let (here, free) = (give::size(datadir), sys::files::free_space(datadir)?);
-    // A copy that was interrupted goes first.
-    let free = free + give::size(&files::new_data(datadir));
-    let needed = match files::is_arriving(datadir) {
-        true => here.max(give::size(&files::old_data(datadir))),
-        false => here,
-    };
-    Ok(free > needed + needed / 10)
-}
-
 /// Whether the data directory has all that belongs to it: no copy was interrupted.
 pub(crate) fn is_whole(resource: &Resource, own_name: &str) -> bool {
     let config = config::of(resource, own_name, LONGEST);
@@ -188,8 +162,20 @@ pub(crate) fn replace(
         cure,
         code: Code::Rebuilding,
     };
-    let begun = format!("is being rebuilt from {from}, or the rebuild was interrupted");
-    say(&context, &config, Some(condition(begun, Some(Cure::Rebuild))));
+    let begun = match old {
+        OldData::KeepUntilNextTime => Condition {
+            code: Code::SelfHealing,
+            ..condition(
+                format!("is being rebuilt automatically from {from}: no action is needed"),
+                None,
+            )
+        },
+        _ => condition(
+            format!("is being rebuilt from {from}, or the rebuild was interrupted"),
+            Some(Cure::Rebuild),
+        ),
+    };
+    say(&context, &config, Some(begun));
     let copied = fetch(&context, &config, from, old, call, tell);
     let failure = copied.as_ref().err().map(|error| {
         // A server with its old data can be started as it was.
@@ -229,7 +215,7 @@ fn fetch(
     }
     files::run(config, files::BEGIN)?;
     let product = daemon::product(&daemon::binary(config)?, Deadline::after(SILENCE))?;
-    if old == OldData::Discard {
+    if matches!(old, OldData::Discard | OldData::KeepUntilNextTime) {
         check_before_discarding(config, product, from)?;
     }
     let make_room = |needed: u64| make_room(config, from, old, needed);
@@ -277,6 +263,10 @@ fn install(context: &Context, config: &Config, product: Product, old: OldData, o
         files::run(config, files::ARCHIVE)?;
         run_outside(files::ARCHIVE)?;
     }
+    if old == OldData::KeepUntilNextTime {
+        files::run(config, files::KEEP_AUTOMATIC)?;
+        run_outside(files::KEEP_AUTOMATIC)?;
+    }
     files::run(config, files::END)
 }
 
@@ -291,34 +281,13 @@ fn check_before_discarding(config: &Config, own: Product, from: &str) -> Result<
 }
 
 fn check_same_series(own: Product, donor: Product, from: &str) -> Result<()> {
-    if (own.version.0, own.version.1) == (donor.version.0, donor.version.1) {
+    if own.version.series() == donor.version.series() {
         return Ok(());
     }
     Err(Error::State(format!(
         "{from} runs {donor} and this node has {own}, so mariadb-backup may be unable to prepare the copy: choose another \
          donor with --from, or omit --discard-old"
     )))
-}
-
-/// Called once the donor has accepted the request, with the size of its data.
-fn make_room(config: &Config, from: &str, old: OldData, needed: u64) -> Result<()> {
-    let datadir = &config.datadir;
-    let (free, used) = (sys::files::free_space(datadir)?, give::size(datadir));
-    let available = if old == OldData::Discard { free + used } else { free };
-    if available < needed {
-        let hint = match free + used >= needed {
-            true => "free up space, or add --discard-old to DELETE the current data first",
-            false => "free up space",
-        };
-        let (needed, available, datadir) = (needed >> 20, available >> 20, datadir.display());
-        return Err(Error::State(format!(
-            "the data on {from} needs {needed} MB, but {datadir} has only {available} MB available: {hint}"
-        )));
-    }
-    if old == OldData::Discard {
-        files::run(config, files::DISCARD)?;
-    }
-    Ok(())
 }
 
 fn locations_outside(config: &Config) -> Result<Vec<Location>> {
@@ -337,30 +306,6 @@ fn refuse_empty(tables: &[Table]) -> Result<()> {
             names.join(", ")
         ))),
     }
-}
-
-/// Whether this node has data that [`replace`] kept.
-///
-/// # Errors
-/// When the resource's parameters are not valid.
-pub(crate) fn has_old(resource: &Resource, own_name: &str) -> Result<bool> {
-    let (_, config) = config::of(resource, own_name, LONGEST)?;
-    Ok(!files::kept_by_rebuilds(&config.datadir).is_empty())
-}
-
-/// All directories in which rebuilds and setup have kept data or logs.
-///
-/// # Errors
-/// When the resource's parameters are not valid.
-pub(crate) fn kept(resource: &Resource, own_name: &str) -> Result<Vec<PathBuf>> {
-    let (_, config) = config::of(resource, own_name, LONGEST)?;
-    let outside = locations_outside(&config).unwrap_or_default();
-    let mut kept = Vec::new();
-    for directory in std::iter::once(&config.datadir).chain(outside.iter().map(|location| &location.directory)) {
-        kept.extend(files::kept_by_setup(directory));
-        kept.extend(files::kept_by_rebuilds(directory));
-    }
-    Ok(kept)
 }
 
 /// Runs one of the hidden actions, if `arguments` name one.

@@ -1,9 +1,11 @@
-//! Copies the end of a binary log from which MariaDB's crash recovery may remove transactions. They were not confirmed to a
-//! client, but somebody may want their statements.
+//! Copies the end of a crashed primary's binary log, before crash recovery or a rebuild removes transactions from it. They were not
+//! confirmed to a client, but somebody may want their statements.
 
+use std::collections::BTreeMap;
 use std::fs::File;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use super::log_events;
 use super::log_files::{self, entries};
 use crate::error::{Error, Result};
 use crate::mysql::state::Record;
@@ -12,6 +14,7 @@ use crate::sys::files;
 
 /// Unconfirmed transactions are at the end of the last file, and if that was just begun, of the one before.
 const FILES: usize = 2;
+const ARCHIVE: &str = "archive";
 /// Older copies are removed.
 const COPIES: usize = 8;
 
@@ -22,9 +25,7 @@ const COPIES: usize = 8;
 pub(crate) fn copy_tail(directory: &Path, record: &Record) -> Result<()> {
     let mut logs = log_files::list(Path::new(&record.binlog_base))?;
     logs.drain(..logs.len().saturating_sub(FILES));
-    let archive = directory.join("archive");
-    let place = archive.join(format!("epoch-{:06}", record.last_opened()));
-    files::private_directory(&place)?;
+    let place = create_place(directory, record)?;
     for log in &logs {
         copy(log, &place)?;
     }
@@ -33,7 +34,28 @@ pub(crate) fn copy_tail(directory: &Path, record: &Record) -> Result<()> {
          mariadb-binlog",
         place.display()
     ));
-    remove_old(&archive)
+    remove_old(&directory.join(ARCHIVE))
+}
+
+/// Copies each file from an offset on, as a binary log of its own. Returns their directory.
+pub(crate) fn copy_transactions(directory: &Path, record: &Record, starts: &BTreeMap<PathBuf, u64>) -> Result<PathBuf> {
+    let place = create_place(directory, record)?;
+    for (log, offset) in starts {
+        let name = log.file_name().unwrap_or_default().to_string_lossy();
+        let target = place.join(format!("uncommitted-{name}"));
+        files::remove(&target)?;
+        log_events::extract(log, *offset..u64::MAX, &target)?;
+    }
+    remove_old(&directory.join(ARCHIVE))?;
+    Ok(place)
+}
+
+fn create_place(directory: &Path, record: &Record) -> Result<PathBuf> {
+    let place = directory
+        .join(ARCHIVE)
+        .join(format!("epoch-{:06}", record.last_opened()));
+    files::private_directory(&place)?;
+    Ok(place)
 }
 
 /// Follows no link: the server's account owns the directory.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::datadir;
 use crate::error::{Error, Result};
 use crate::mysql::state::{LogEnd, LogFile};
-use crate::sys::clock;
+use crate::sys::{clock, files};
 
 /// The files `base.000001` and so on, oldest first.
 pub(crate) fn list(base: &Path) -> Result<Vec<PathBuf>> {
@@ -31,9 +31,25 @@ pub(crate) fn current(noted: &LogFile) -> Result<Option<LogFile>> {
     Ok(end_of(&noted.path)?.map(|end| end.file))
 }
 
+/// How long the second names of [`keep`] last.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Keep {
+    Forever,
+    /// For automatic repairs, which must not fill the disk.
+    UntilNextTime,
+}
+
 /// Gives every file a second name, a hard link that the server does not delete. Returns the pattern of these names.
-pub(crate) fn keep(base: &Path) -> Result<String> {
-    let suffix = format!("kept-{}", clock::unix_millis());
+pub(crate) fn keep(base: &Path, how: Keep) -> Result<String> {
+    let suffix = match how {
+        Keep::Forever => format!("kept-{}", clock::unix_millis()),
+        Keep::UntilNextTime => "kept-automatic".to_owned(),
+    };
+    for path in entries(base.parent().unwrap_or(base))? {
+        if path.extension().is_some_and(|it| *it == *suffix) && path.with_extension("").with_extension("") == base {
+            files::remove(&path)?;
+        }
+    }
     for path in list(base)? {
         let kept = format!("{}.{suffix}", path.display());
         std::fs::hard_link(&path, &kept).map_err(|error| Error::file("cannot create", Path::new(&kept), error))?;

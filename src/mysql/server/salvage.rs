@@ -42,7 +42,7 @@ impl Salvage<'_> {
         let base = self.rescue.applier_place()?.file.with_extension("");
         log::warning(&format!(
             "applying the relay log; its files are kept as {}",
-            log_files::keep(&base)?
+            log_files::keep(&base, log_files::Keep::Forever)?
         ));
         if self.rescue.family() == Family::MariaDb {
             let Some(place) = self.first_unapplied(&base)? else {

@@ -3,6 +3,7 @@
 //! Invariant: no I/O here, no decisions.
 
 mod backlog;
+mod backup;
 mod condition;
 mod events;
 pub(crate) mod format;
@@ -23,11 +24,12 @@ use serde::{Deserialize, Serialize};
 use super::gtid::{GtidState, Position};
 use crate::sys::process::Process;
 pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
+pub(crate) use backup::{BackupReport, BackupSettings, Restorable};
 pub(crate) use condition::{ActionFailure, Condition, Cure, FailedAction};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};
 pub(crate) use hooks::{Hook, HookFailure};
 pub(crate) use notices::{DiskUsage, Notices, StoppedEvent};
-pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role};
+pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role, Series};
 pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};
 pub(crate) use semi_sync::{NO_FALLBACK_MS, SemiSync};
 

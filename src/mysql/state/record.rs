@@ -2,6 +2,7 @@
 //!
 //! Invariant: no I/O here; `host/store.rs` reads and writes the file.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
@@ -63,6 +64,37 @@ pub(crate) struct Record {
     pub(crate) gtids_reset: bool,
     /// Why this replica may count transactions as executed that it never applied.
     pub(crate) skipped: Option<String>,
+    /// This node's own transactions when the agent demoted it; empty once it follows another node.
+    #[serde(skip_serializing_if = "Position::is_empty")]
+    pub(crate) demoted_at: Position,
+    /// This primary was killed during a shutdown, in which MySQL reports commits as successful that no replica has.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) was_shutting_down: bool,
+    /// This server's release series, if it differs from that of the primary that it follows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) series: Option<Series>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Series {
+    Older,
+    Newer,
+}
+
+impl Series {
+    /// Compares the first two numbers of two servers' `VERSION()`. None if they are equal, or unreadable.
+    pub(crate) fn of(version: &str, other: &str) -> Option<Series> {
+        let series = |text: &str| {
+            let mut numbers = text.split('.').map(|number| number.parse::<u32>().ok());
+            numbers.next()?.zip(numbers.next()?)
+        };
+        match series(version)?.cmp(&series(other)?) {
+            Ordering::Less => Some(Series::Older),
+            Ordering::Equal => None,
+            Ordering::Greater => Some(Series::Newer),
+        }
+    }
 }
 
 impl Record {
@@ -262,6 +294,13 @@ mod tests {
         assert!(is_kept(unsynced.clone(), "first"));
         assert!(!is_kept(unsynced.after(Some(synced.clone())), "second"));
         assert!(!is_kept(synced.after(Some(unsynced)), "second"));
+    }
+
+    #[test]
+    fn only_the_release_series_of_two_versions_is_compared() {
+        assert_eq!(Series::of("8.0.44", "8.4.2-log"), Some(Series::Older));
+        assert_eq!(Series::of("10.11.2-MariaDB", "10.6.19-MariaDB"), Some(Series::Newer));
+        assert_eq!(Series::of("11.8.6-MariaDB-log", "11.8.9-MariaDB"), None);
     }
 
     #[test]

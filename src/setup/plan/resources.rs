@@ -11,7 +11,7 @@ use crate::cluster::crm::{Object, Pairs, operation, pairs};
 use crate::cluster::fencing::FENCING_DELAY;
 use crate::cluster::readers;
 use crate::mysql::admin::provision::{OwnCertificate, Parameters};
-use crate::mysql::score;
+use crate::mysql::{SELF_HEAL, score};
 use crate::setup::connectivity::{self, Connectivity};
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
@@ -110,10 +110,11 @@ pub(super) fn database(
         ("replication_user", REPLICATION_USER),
         ("replication_password_file", PASSWORD_FILE),
     ]);
+    let policy = pairs(&[EARLY_FALLBACK, (SELF_HEAL, "true")]);
     let primitive = Object::Primitive {
         id: resource.id.clone(),
         agent: "ocf:baton:mysql".to_owned(),
-        params: [params, pairs(timeouts.agent), pairs(&[EARLY_FALLBACK]), extra].concat(),
+        params: [params, pairs(timeouts.agent), policy, extra].concat(),
         meta: Vec::new(),
         operations: vec![
             operation("start", 0, 300, &[]),

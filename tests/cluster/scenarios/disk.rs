@@ -54,8 +54,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             KEEP_REPLICA_AWAY,
             Shell(Replica, BACK_TO_OLD_DISK),
             LET_REPLICA_COME,
-            // A start that the full disk refused is not tried again.
-            Cluster("crm_resource --cleanup --resource db-clone"),
         ],
     },
     Scenario {

@@ -5,9 +5,9 @@ use lab::family::{Words, both};
 
 use super::{MARIADB, MYSQL_8_4, Scenario, release};
 use crate::script::Expect::{Answers, CaughtUp, NewPrimary, NoFailover, PrimaryOn, Prints, Says};
-use crate::script::Step::{Baton, CleanUp, Expect, Hit, Measure, Pause, Resume, Shell, Sql, Write};
+use crate::script::Step::{Baton, CleanUp, Expect, Hit, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
-use crate::statements::{ERRANT_TRANSACTION, SAID_OF_FLUSHED};
+use crate::statements::ERRANT_TRANSACTION;
 
 const ERRANT_ROWS: Words = both("SELECT COUNT(*) FROM app.writes WHERE writer = 4000000000");
 
@@ -66,23 +66,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(NewPrimary),
             Expect(Answers(Successor, ERRANT_ROWS, "1")),
             super::applier::FORGET_CLASH,
-        ],
-    },
-    Scenario {
-        name: "errant-flush",
-        story: "somebody flushes tables on a replica, which counts as a transaction",
-        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
-        bound: 3,
-        script: &[
-            // A busy MariaDB applier may get past it, and then needs a rebuild: tests/replication/on_mariadb/errant.rs.
-            Pause,
-            Expect(CaughtUp(Replica)),
-            Sql(Replica, both("FLUSH TABLES")),
-            Resume,
-            Measure,
-            Expect(Prints(Primary, "baton explain {replica}", &[SAID_OF_FLUSHED])),
-            CleanUp,
-            Baton(Replica, "repair {replica} --yes"),
         ],
     },
 ];

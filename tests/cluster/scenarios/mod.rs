@@ -8,6 +8,7 @@
 mod acks;
 mod addresses;
 mod applier;
+mod backup;
 mod boot;
 mod by_hand;
 mod commands;
@@ -20,6 +21,7 @@ mod drain;
 mod dual_primary;
 mod errant;
 mod fencing;
+mod healing;
 mod hooks;
 mod interrupted;
 mod isolation;
@@ -28,6 +30,7 @@ mod operated;
 mod outage;
 mod pair;
 mod partition;
+mod preference;
 mod purged;
 mod rebuild;
 mod reload;
@@ -133,6 +136,10 @@ const TOPICS: &[&[Scenario]] = &[
     reload::SCENARIOS,
     voter::SCENARIOS,
     verify::SCENARIOS,
+    healing::SCENARIOS,
+    preference::SCENARIOS,
+    preference::WITH_NEWER_SERVER,
+    backup::SCENARIOS,
     dual_primary::SCENARIOS,
     upgrade::SCENARIOS,
     upgrade::WITH_OLD_BUILD,

@@ -2,9 +2,10 @@
 
 use lab::family::both;
 
-use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, Scenario, release};
-use crate::script::Expect::Says;
-use crate::script::Step::{self, Baton, CleanUp, Expect, Sql, Write};
+use super::healing::LAST_REPAIR;
+use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, release};
+use crate::script::Expect::Prints;
+use crate::script::Step::{self, CleanUp, Expect, Sql, Write};
 use crate::script::Who::{self, Primary, Replica, Sibling};
 
 /// A log that is being sent to somebody cannot be purged: with a new one, and something in it, nobody needs the old.
@@ -18,8 +19,8 @@ const fn purge(who: Who) -> Step {
 
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "binary-logs-purged",
-    story: "a replica comes back after the others have purged what it needs",
-    runs: &[release(MARIADB, 3)],
+    story: "a replica comes back after the others have purged what it needs, and rebuilds itself",
+    runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
     bound: 3,
     script: &[
         KEEP_REPLICA_AWAY,
@@ -30,8 +31,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
         purge(Primary),
         purge(Sibling),
         LET_REPLICA_COME,
-        Expect(Says(Replica, both("1236"))),
         CleanUp,
-        Baton(Replica, "rebuild {replica} --yes"),
+        Expect(Prints(
+            Replica,
+            LAST_REPAIR,
+            &[both("{replica} rebuilt"), both("purged binary logs")],
+        )),
     ],
 }];

@@ -4,7 +4,8 @@ use lab::Fault::{Kill, PowerOff, PowerOn};
 use lab::family::{Words, both};
 
 use super::{
-    EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, Scenario, release,
+    EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, MYSQL_9, Scenario,
+    release, test,
 };
 use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, PrimaryOn, Prints, Verdict};
 use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Leave, Measure, Session, Shell, Sql, Write};
@@ -165,8 +166,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     Scenario {
         name: "status-mistyped-setting",
-        story: "a replica's option file has a typo: doctor and restart find it beforehand, and status after a crash",
-        runs: &[release(MARIADB, 3)],
+        story: "a replica's option file has a typo: doctor and restart find it beforehand, status after a crash, and the start is retried",
+        runs: &[test(MARIADB, 2), release(MARIADB, 3), release(MYSQL_9, 3)],
         bound: 3,
         script: &[
             Shell(Replica, MISTYPE),
@@ -184,10 +185,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Verdict(&[DEGRADED, UNKNOWN_VARIABLE, "crm_resource --cleanup"])),
             Expect(Prints(Primary, "baton unstandby {replica}", &[both(UNKNOWN_VARIABLE)])),
             Shell(Replica, CORRECT),
-            Shell(
+            Expect(Prints(
                 Primary,
-                both("sh -c \"$(baton status | grep '^ *crm_resource --cleanup')\""),
-            ),
+                "baton history --repairs 1",
+                &[both("db had failed to start, and runs again")],
+            )),
             FINE,
         ],
     },

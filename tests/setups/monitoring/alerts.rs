@@ -127,7 +127,7 @@ impl<'a> Inbox<'a> {
         let starting = |start: &str| posted.iter().filter(|title| title.starts_with(start)).count();
         assert_eq!(
             (starting("Failover"), starting("All clear"), 2 * starting("Resolved")),
-            (1, 1, posted.len() - 2),
+            (1, 1, posted.len() - 2 - starting("Repaired automatically")),
             "{posted:#?}"
         );
         eprintln!("{posted:#?}");

@@ -68,6 +68,7 @@ pub(crate) fn check(context: &ClusterContext) -> Vec<Finding> {
         places.insert(0, host.datadir);
     }
     found.extend(disks(&places));
+    found.extend(stopped_maintenance(context));
     if inspect::ignores_event_scheduler(&context.resource, &context.own_name) {
         found.push(events::ignored_option(&context.resource.id));
     }
@@ -109,6 +110,13 @@ fn unit(name: &str, wanted: bool, state: &str) -> Option<Finding> {
         }
         _ => None,
     }
+}
+
+fn stopped_maintenance(context: &ClusterContext) -> Option<Finding> {
+    let unit = systemd::MAINTENANCE;
+    let is_missing = context.pacemaker_runs && systemd::is_running() && !systemd::is_active(unit);
+    let text = format!("{unit} is not running, so this node neither repairs itself nor takes backups");
+    is_missing.then(|| Finding::degraded(Code::NoSelfHealing, text).fix(&["systemctl", "start", unit]))
 }
 
 /// A dependency starts a unit even if it is disabled, or refuses manual starts.

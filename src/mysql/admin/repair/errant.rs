@@ -2,10 +2,10 @@
 //!
 //! A server forgets a GTID only when its binary log is reset. The old files are kept; the relay log is not touched.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::Replica;
+use super::{Keep, Replica};
 use crate::error::Result;
 use crate::mysql::agent::host::locks::Guarded;
 use crate::mysql::decide::audit::passed_errant;
@@ -50,10 +50,8 @@ impl Replica {
         let Some(found) = self.read_errant(&server, &clean)? else {
             return Ok(None);
         };
-        let memory_tables: Vec<String> = tables::in_memory(&self.config)?
-            .iter()
-            .map(tables::Table::quoted)
-            .collect();
+        let found: Vec<Transaction> = found.into_iter().map(|(_, transaction)| transaction).collect();
+        let memory_tables = self.memory_tables()?;
         if !found.iter().all(|it| is_harmless(it, &memory_tables)) {
             return Ok(None);
         }
@@ -65,8 +63,19 @@ impl Replica {
         Ok((!errant.was_passed(&server, &clean)).then_some(errant))
     }
 
-    /// The errant transactions, oldest first; none if some of them are in a purged or unreadable binary log.
-    fn read_errant(&self, server: &Server, clean: &GtidState) -> Result<Option<Vec<Transaction>>> {
+    pub(super) fn memory_tables(&self) -> Result<Vec<String>> {
+        Ok(tables::in_memory(&self.config)?
+            .iter()
+            .map(tables::Table::quoted)
+            .collect())
+    }
+
+    /// The errant transactions with their files, oldest first; none if some of them are in a purged or unreadable binary log.
+    pub(super) fn read_errant(
+        &self,
+        server: &Server,
+        clean: &GtidState,
+    ) -> Result<Option<Vec<(PathBuf, Transaction)>>> {
         let own = server.own_transactions();
         let is_errant =
             |it: &Transaction| it.server_id == server.server_id && own.reaches(&it.gtid) && !clean.covers(&it.gtid);
@@ -75,8 +84,9 @@ impl Replica {
             let start = log_events::gtid_list(file, self.context.deadline);
             let more = log_events::transactions(file, 0, self.context.deadline, is_errant);
             let (Ok(start), Ok(more)) = (start, more) else { break };
-            found.splice(..0, more);
-            if is_every_errant(&found, &start.into(), clean, &server.gtids) {
+            found.splice(..0, more.into_iter().map(|it| (file.clone(), it)));
+            let transactions: Vec<Transaction> = found.iter().map(|(_, it)| it.clone()).collect();
+            if is_every_errant(&transactions, &start.into(), clean, &server.gtids) {
                 return Ok(Some(found));
             }
         }
@@ -85,7 +95,7 @@ impl Replica {
 
     /// Removes them and starts the applier. Returns the names of the old binary log files; none if the server has changed since
     /// they were shown.
-    pub(crate) fn remove_errant(&self, errant: &Errant) -> Result<Option<String>> {
+    pub(crate) fn remove_errant(&self, errant: &Errant, keep: Keep) -> Result<Option<String>> {
         let host = self.host()?;
         let _role_lock = host.lock(Guarded::Role)?;
         let positions_lock = host.lock(Guarded::Positions)?;
@@ -95,7 +105,7 @@ impl Replica {
         }
         let mut rescue = Rescue::new(connect::local_connection(&self.config, PATIENCE)?)?;
         rescue.stop_applier()?;
-        let kept = self.restart_binlog(&mut rescue, errant)?;
+        let kept = self.restart_binlog(&mut rescue, errant, keep)?;
         drop(positions_lock);
         // Takes a new sample, so that the next audit covers everything that the applier does from here.
         host.resource().look_and_try_audit()?;
@@ -104,7 +114,7 @@ impl Replica {
         Ok(kept)
     }
 
-    fn restart_binlog(&self, rescue: &mut Rescue, errant: &Errant) -> Result<Option<String>> {
+    fn restart_binlog(&self, rescue: &mut Rescue, errant: &Errant, keep: Keep) -> Result<Option<String>> {
         let (host, server) = (self.host()?, self.observe()?);
         let Some(clean) = without_errant(&server, &host.record()?) else {
             return Ok(None);
@@ -112,7 +122,7 @@ impl Replica {
         if server.own_transactions() != errant.own || errant.was_passed(&server, &clean) {
             return Ok(None);
         }
-        let kept = log_files::keep(Path::new(&server.binlog_base))?;
+        let kept = log_files::keep(Path::new(&server.binlog_base), keep)?;
         rescue.restart_binlog(&clean)?;
         // Last: after an interruption, the next audit finds the lost position.
         host.forget_sample()?;

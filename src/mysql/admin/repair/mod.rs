@@ -9,6 +9,7 @@
 //! server's own binary log has what the applier wrote, in the same words, so that both can be compared whatever the types are.
 
 mod errant;
+mod surplus;
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -20,12 +21,14 @@ use crate::mysql::agent::host::locks::Guarded;
 use crate::mysql::agent::host::{Host, directory};
 use crate::mysql::config::{self, Config};
 use crate::mysql::connection::Connection;
+pub(crate) use crate::mysql::decide::dispensable::Surplus;
 pub(crate) use crate::mysql::decide::repair::Refusal;
 use crate::mysql::decide::repair::{Duplicate, examine};
 pub(crate) use crate::mysql::dialect::logs::Place;
 use crate::mysql::dialect::table::{Column, Table};
 use crate::mysql::dialect::{self, Family};
 use crate::mysql::node::Store;
+pub(crate) use crate::mysql::server::log_files::Keep;
 use crate::mysql::server::{connect, logged, observe, tables};
 use crate::mysql::state::{Server, Thread};
 use crate::ocf::env::Context;

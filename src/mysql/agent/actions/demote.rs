@@ -12,7 +12,7 @@ use nix::sys::signal::Signal;
 use crate::error::{Error, Result};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::node::Database;
-use crate::mysql::state::{Answer, Disk, Liveness, Role, Seen, Server};
+use crate::mysql::state::{Answer, Disk, Liveness, Record, Role, Seen, Server};
 use crate::ocf::{Outcome, log};
 use crate::sys::clock;
 use crate::sys::process::Process;
@@ -87,13 +87,21 @@ fn await_recovery(resource: &Resource<'_>, process: &Process) -> bool {
     let recovers = || process.is_alive() && !process.listens_on(&resource.config.socket);
     let (was_recovering, deadline) = (recovers(), resource.context.deadline);
     // The promoted process has listened before, so it is shutting down or hangs.
-    let patience = if was_recovering && began_after_promotion(resource, process) {
+    let is_new = was_recovering && began_after_promotion(resource, process);
+    let patience = if is_new {
         deadline.within(deadline.remaining() / 2)
     } else {
         deadline.within(resource.config.hang_timeout)
     };
     while recovers() && !patience.expired() {
         patience.pause(STEP);
+    }
+    if was_recovering
+        && !is_new
+        && recovers()
+        && let Err(error) = resource.remember(|record| record.was_shutting_down = true)
+    {
+        log::warning(&format!("cannot note that the server was shutting down: {error}"));
     }
     was_recovering
 }
@@ -122,7 +130,14 @@ pub(crate) fn close(resource: &Resource<'_>) -> Result<()> {
     database.allow_readers()?;
     log::info(&format!("read-only since {}", server.binlog_position));
     report_prepared(database.as_mut());
-    record_replica(resource, server)
+    let mut logged = server.gtids.clone();
+    logged.add(&server.binlog_position);
+    resource.remember(|record| {
+        if record.role == Role::Primary {
+            record.demoted_at = logged.written_by(server.server_id, &server.server_uuid);
+        }
+        become_replica(record, server);
+    })
 }
 
 /// Whether a prepared transaction is committed is decided by another system, so it cannot be ended here.
@@ -138,8 +153,10 @@ fn report_prepared(database: &mut dyn Database) {
 
 /// Notes that this node is no longer the primary. `server` is read-only.
 pub(crate) fn record_replica(resource: &Resource<'_>, server: Server) -> Result<()> {
-    resource.remember(|record| {
-        record.role = Role::Replica;
-        record.binlog_base = server.binlog_base;
-    })
+    resource.remember(|record| become_replica(record, server))
+}
+
+fn become_replica(record: &mut Record, server: Server) {
+    record.role = Role::Replica;
+    record.binlog_base = server.binlog_base;
 }

@@ -1,0 +1,89 @@
+//! Self-healing, backups and the choice of the next primary.
+
+use super::*;
+use crate::health::healing::may_clear;
+use crate::mysql::backup::{BackupReport, Restorable};
+
+fn with_option(name: &str, json: &str) -> (ClusterContext, Overview) {
+    let option = format!("<crm_config><nvpair name='baton-db-{name}' value='{json}'/></crm_config><nodes>");
+    cluster_with(PAIR, ("<nodes>", &option))
+}
+
+fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Code> {
+    let summary = summarize(context, overview);
+    assert_eq!(summary.state, Health::Fine);
+    summary.alarming().map(|notice| notice.code).collect()
+}
+
+#[test]
+fn a_failure_is_cleared_unless_that_could_disturb_a_recovery() {
+    let site = r#"<primitive id="web" class="ocf" provider="heartbeat" type="apache"/><primitive id="counted" class="systemd"
+        type="x"><meta_attributes><nvpair name="migration-threshold" value="2"/></meta_attributes></primitive></resources>"#;
+    for (id, operation, has_primary, expected) in [
+        ("db", "monitor", true, true),
+        ("db", "promote", false, false),
+        ("db", "start", false, true),
+        ("db", "stop", true, false),
+        ("fence", "start", true, true),
+        ("web", "monitor", true, true),
+        ("web", "start", true, false),
+        ("counted", "monitor", true, false),
+    ] {
+        let (mut context, _) = cluster_with(PAIR, ("</resources>", site));
+        let status = context.cluster.as_mut().unwrap();
+        status.instances[0].promoted = has_primary;
+        status.instances.push(Instance {
+            resource: id.to_owned(),
+            managed: true,
+            nodes: vec!["n2".to_owned()],
+            ..Instance::default()
+        });
+        status.failures.push(Failure {
+            resource: id.to_owned(),
+            operation: operation.to_owned(),
+            node: "n1".to_owned(),
+            reason: String::new(),
+        });
+        assert_eq!(may_clear(&context, id), expected, "{id} {operation}");
+    }
+}
+
+#[test]
+fn three_failovers_in_an_hour_are_a_notice_for_that_hour() {
+    let entry = |minute| {
+        format!(
+            r#"{{"epoch":{minute},"at":"1970-01-01T00:{minute}:00Z","from":"n2","to":"n1","cause":"","proven":true}}"#
+        )
+    };
+    let (mut context, overview) = with_option("history", &format!("[{}]", [10, 20, 30].map(entry).join(",")));
+    context.observed_at = 69 * 60;
+    assert_eq!(notices(&context, &overview), [Code::RepeatedFailovers]);
+    context.observed_at = 70 * 60;
+    assert_eq!(notices(&context, &overview), []);
+}
+
+#[test]
+fn a_backup_that_is_missing_old_or_not_continued_is_a_notice() {
+    let (mut context, mut overview) = with_option("backup", "{}");
+    assert_eq!(notices(&context, &overview), [Code::BackupOverdue]);
+    for (hour, archived_hour, expected) in [
+        (24, 24, None),
+        (28, 28, Some(Code::BackupOverdue)),
+        (2, 1, Some(Code::BackupFailed)),
+    ] {
+        let report = BackupReport {
+            restorable: Some(Restorable {
+                oldest: 0,
+                newest: 60,
+                request: 0,
+            }),
+            archived_until: Some(3600 * archived_hour),
+            ..BackupReport::default()
+        };
+        overview.backups.insert("n2".to_owned(), report);
+        context.observed_at = 3600 * hour;
+        assert_eq!(notices(&context, &overview), Vec::from_iter(expected), "{hour}");
+        let backups = summarize(&context, &overview).backups.unwrap();
+        assert_eq!(backups.age_seconds, Some(3600 * hour - 60));
+    }
+}

@@ -1,0 +1,67 @@
+//! `baton maintain`: the service that repairs this node and takes its backups. No failover waits for it.
+
+use std::collections::BTreeMap;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use crate::context::{self, ClusterContext, PATIENT};
+use crate::error::Result;
+use crate::health::Health;
+use crate::mysql::backup::shared;
+use crate::mysql::heals_itself;
+use crate::operations::backup;
+use crate::operations::heal::Healer;
+use crate::output;
+use crate::sys::deadline::Deadline;
+
+const INTERVAL: Duration = Duration::from_secs(3);
+/// How often the configuration is searched for new database resources.
+const DISCOVERY: Duration = Duration::from_secs(60);
+
+pub(crate) fn run() -> Result<Health> {
+    let mut workers: BTreeMap<String, Worker> = BTreeMap::new();
+    let mut resources = Vec::new();
+    let mut discovery = Deadline::after(Duration::ZERO);
+    loop {
+        if resources.is_empty() || discovery.expired() {
+            resources = context::database_names(PATIENT);
+            discovery = Deadline::after(DISCOVERY);
+        }
+        for resource in &resources {
+            workers.entry(resource.clone()).or_default().step(resource);
+        }
+        Deadline::after(INTERVAL).pause(INTERVAL);
+    }
+}
+
+#[derive(Default)]
+struct Worker {
+    healer: Healer,
+    /// A thread of its own, because a rebuild takes long.
+    backups: Option<JoinHandle<()>>,
+    last_error: Option<String>,
+}
+
+impl Worker {
+    fn step(&mut self, resource: &str) {
+        let error = self.work(resource).err().map(|error| error.to_string());
+        if let Some(error) = error.as_ref().filter(|_| error != self.last_error) {
+            eprintln!("{resource}: {}", output::printable(error));
+        }
+        self.last_error = error;
+    }
+
+    fn work(&mut self, resource: &str) -> Result<()> {
+        let mut context = ClusterContext::find(Some(resource), PATIENT)?;
+        let has_server = context.nodes().contains(&context.own_name);
+        let takes_part = has_server && shared::settings(&context.configuration, resource).is_some();
+        if takes_part && self.backups.as_ref().is_none_or(JoinHandle::is_finished) {
+            let resource = resource.to_owned();
+            self.backups = Some(std::thread::spawn(move || backup::service::run(&resource)));
+        }
+        if heals_itself(&context.resource) {
+            self.healer.step(&mut context)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,79 @@
+//! Finds out what this node has that the primary lacks, before an automatic rebuild.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::{ASK, Replica};
+use crate::error::Result;
+use crate::mysql::agent::host::directory;
+use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, common_part, judge, was_succeeded};
+use crate::mysql::node::{ClusterState, Store};
+use crate::mysql::server::{binlog_copy, log_events, log_files, observe};
+use crate::mysql::state::Record;
+use crate::sys::clock;
+
+impl Replica {
+    /// None if that may include committed changes, or cannot be read. Uncommitted transactions are archived.
+    pub(crate) fn dispensable_surplus(&self) -> Result<Option<Surplus>> {
+        let host = self.host()?;
+        let (server, record) = (self.observe()?, host.record()?);
+        let Some(epoch) = host.epoch()? else { return Ok(None) };
+        // Asked last: what this node has received since is no difference.
+        let primary = observe::remote(&self.config, &epoch.node, ASK)?;
+        let common = common_part(&server, &record, &primary, &epoch);
+        let Some(common) = common.filter(|_| server.read_only && !primary.read_only) else {
+            return Ok(None);
+        };
+        if common.covers(&server.own_transactions()) {
+            return Ok(Some(Surplus::Nothing));
+        }
+        let Some(found) = self.read_errant(&server, &common)? else {
+            return Ok(None);
+        };
+        let (files, origin) = self.logs_of_promoted_process(Path::new(&server.binlog_base), &record)?;
+        let (mut extras, mut starts) = (Vec::new(), BTreeMap::new());
+        for (file, transaction) in found {
+            starts.entry(file.clone()).or_insert(transaction.offset);
+            extras.push(Extra {
+                transaction,
+                origin: if files.contains(&file) {
+                    origin
+                } else {
+                    Origin::Restarted
+                },
+            });
+        }
+        let surplus = judge(&extras, &record, &epoch, &self.memory_tables()?);
+        if let Some(Surplus::Uncommitted(_)) = surplus {
+            binlog_copy::copy_transactions(&directory(&self.context.instance), &record, &starts)?;
+        }
+        Ok(surplus)
+    }
+
+    /// Whether this node is a former primary that has not rejoined yet.
+    pub(crate) fn was_succeeded(&self) -> Result<bool> {
+        let host = self.host()?;
+        let record = host.record()?;
+        Ok(host.epoch()?.is_some_and(|epoch| was_succeeded(&record, &epoch)))
+    }
+
+    /// The binary logs up to the end of the process that was promoted, and how that has ended.
+    fn logs_of_promoted_process(&self, base: &Path, record: &Record) -> Result<(Vec<PathBuf>, Origin)> {
+        let promoted = record
+            .epoch
+            .as_ref()
+            .and_then(|it| clock::unix_seconds_of(&it.opened_at));
+        let (mut files, deadline) = (Vec::new(), self.context.deadline);
+        for file in log_files::list(base)? {
+            if log_events::startup_time(&file, deadline)? > promoted {
+                let last = files
+                    .last()
+                    .map(|last: &PathBuf| log_events::ends_with_shutdown(last, deadline));
+                let has_crashed = last.transpose()? == Some(false);
+                return Ok((files, if has_crashed { Origin::Crashed } else { Origin::Promoted }));
+            }
+            files.push(file);
+        }
+        Ok((files, Origin::Promoted))
+    }
+}

@@ -1,0 +1,112 @@
+//! The cluster returns to full health without a command.
+
+use lab::family::{Family, Words, both};
+
+use super::errant::REPLICA_HAS_REJOINED;
+use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{CaughtUp, NewPrimary, Prints, Whole};
+use crate::script::Step::{self, CleanUp, Expect, In, Pause, Resume, Shell, Sql};
+use crate::script::Who::{Primary, Replica, Successor};
+
+/// The repair, if it is from the last two minutes.
+pub(super) const LAST_REPAIR: &str = r#"baton history 1 --repairs --json | python3 -c '
+import datetime, json, sys
+repair = json.load(sys.stdin)[0]
+assert datetime.datetime.now(datetime.UTC) - datetime.datetime.fromisoformat(repair["at"]) < datetime.timedelta(minutes=2)
+print(repair["node"], repair["action"], repair["description"])'"#;
+
+/// The primary's last transactions, among them a schema change that crash recovery cannot undo, reach no other node.
+const CRASH_WITH_TAIL: Words = both(
+    r#"set -e
+    others=$(crm_node --partition | tr ' ' '\n' | grep -vx -e {successor} -e '' | paste -sd,)
+    nft "table inet tail { chain out { type filter hook output priority 0; tcp sport 3306 ip daddr { $others } drop; }; }"
+    $(command -v mariadb || command -v mysql) -e 'CREATE TABLE app.never_committed (id INT PRIMARY KEY)' >/dev/null 2>&1 &
+    sleep 2
+    pkill -KILL --exact 'mariadbd|mysqld'
+    setsid --fork sh -c 'until baton status | grep "is primary" | grep -qv {successor}; do sleep 0.5; done; nft delete table inet tail' \
+        >/dev/null 2>&1"#,
+);
+const CRASH: &[Step] = &[Shell(Successor, CRASH_WITH_TAIL), Expect(NewPrimary), Expect(Whole)];
+/// Needs [`LATE_FALLBACK`].
+pub(super) const CRASH_AND_REJOIN: [Step; 2] = [In(Family::MariaDb, CRASH), In(Family::MySql, CRASH)];
+const TWO_CRASHES: Step = In(Family::MySql, &[CRASH_AND_REJOIN[1]; 2]);
+const FINE: Step = Expect(Prints(Successor, "baton status", &[both("exit status 0")]));
+const REMOVE_ADDRESS: Words = both("ip address del $VIP/24 dev eth0");
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "ten-crashes",
+        story: "each primary crashes with transactions that no replica has, ten times in a row",
+        runs: &[release(MYSQL_9, 2)],
+        bound: 30,
+        script: &[
+            LATE_FALLBACK,
+            Shell(
+                Primary,
+                both("install -d -o mysql /var/lib/mysql/.baton /var/lib/mysql/.baton/old"),
+            ),
+            In(Family::MySql, &[TWO_CRASHES; 5]),
+            EARLY_FALLBACK,
+            Expect(Prints(
+                Primary,
+                "baton history 20 --repairs | grep -c 'rebuilt from'",
+                &[both("10")],
+            )),
+            Expect(Prints(
+                Primary,
+                "baton status --json",
+                &[both("repeated-failovers"), both("exit status 0")],
+            )),
+            // One copy is kept, and what a rebuild by hand has kept is not deleted.
+            Shell(
+                Primary,
+                both(
+                    "cd /var/lib/mysql/.baton && test -d automatic/app && rmdir before-rebuild-* && ls | wc -l | grep -x 1",
+                ),
+            ),
+        ],
+    },
+    Scenario {
+        name: "address-lost",
+        story: "the virtual IP is removed from the primary, as by a restart of the network service",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 3)],
+        bound: 6,
+        script: &[
+            Shell(Primary, REMOVE_ADDRESS),
+            Expect(Prints(
+                Replica,
+                LAST_REPAIR,
+                &[both("{primary} failure-cleared db-ip had failed")],
+            )),
+            FINE,
+        ],
+    },
+    Scenario {
+        name: "errant-flush",
+        story: "somebody flushes tables on a replica, which counts as a transaction: once while idle, and once under load",
+        runs: &[test(MARIADB, 2), release(MARIADB, 3), release(MYSQL_9, 3)],
+        bound: 3,
+        script: &[
+            CleanUp,
+            REPLICA_HAS_REJOINED,
+            Pause,
+            Expect(CaughtUp(Replica)),
+            Sql(Replica, both("FLUSH TABLES")),
+            Expect(Prints(
+                Primary,
+                LAST_REPAIR,
+                &[both("{replica} errant-removed"), both("(1)")],
+            )),
+            Resume,
+            Expect(Whole),
+            // A busy MariaDB applier may get past them, and then needs a rebuild.
+            Sql(Replica, both("FLUSH TABLES; FLUSH TABLES")),
+            Expect(Prints(
+                Primary,
+                LAST_REPAIR,
+                &[both("errant transactions that changed no rows (2)")],
+            )),
+            FINE,
+        ],
+    },
+];
