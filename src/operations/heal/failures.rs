@@ -52,9 +52,10 @@ impl Failures {
             }
             failed.push(id.clone());
             if case.pauses.is_over() && may_clear(context, id) {
-                clear(context, id)?;
+                // A cleanup that times out may still take effect.
                 case.cleanups += 1;
                 case.pauses.begin_next();
+                clear(context, id)?;
             }
         }
         let mut over: Vec<String> = self.0.keys().cloned().collect();
