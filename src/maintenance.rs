@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use crate::cluster::last_published;
 use crate::context::{self, ClusterContext, PATIENT};
 use crate::error::Result;
 use crate::health::Health;
@@ -14,7 +15,9 @@ use crate::operations::heal::Healer;
 use crate::output;
 use crate::sys::deadline::Deadline;
 
-const INTERVAL: Duration = Duration::from_secs(3);
+/// Between two looks at a healthy node, unless its agent has news, and at one that needs a repair.
+const INTERVAL: Duration = Duration::from_secs(10);
+const SHORT_INTERVAL: Duration = Duration::from_secs(2);
 /// How often the configuration is searched for new database resources.
 const DISCOVERY: Duration = Duration::from_secs(60);
 
@@ -27,10 +30,18 @@ pub(crate) fn run() -> Result<Health> {
             resources = context::database_names(PATIENT);
             discovery = Deadline::after(DISCOVERY);
         }
+        let news = || Vec::from_iter(resources.iter().map(|resource| last_published(resource)));
+        let (before, next) = (news(), Deadline::after(INTERVAL));
+        let mut is_idle = !resources.is_empty();
         for resource in &resources {
-            workers.entry(resource.clone()).or_default().step(resource);
+            let worker = workers.entry(resource.clone()).or_default();
+            worker.step(resource);
+            is_idle &= worker.healer.is_idle();
         }
-        Deadline::after(INTERVAL).pause(INTERVAL);
+        Deadline::after(SHORT_INTERVAL).pause(SHORT_INTERVAL);
+        while is_idle && !next.expired() && news() == before {
+            next.pause(SHORT_INTERVAL);
+        }
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::alerts::sender::Sender;
 use crate::alerts::store::Store;
-use crate::cluster::published_file;
+use crate::cluster::last_published;
 use crate::context::{self, ClusterContext, LOOK, PATIENT};
 use crate::error::{Error, Result};
 use crate::format;
@@ -79,10 +79,8 @@ fn discover(observers: &mut BTreeMap<String, Observer>) {
     }
 }
 
-/// Changes as soon as a local agent publishes a new score or problem.
 fn agent_activity(observers: &BTreeMap<String, Observer>) -> Vec<Option<SystemTime>> {
-    let modified = |resource: &String| published_file(resource).metadata().ok()?.modified().ok();
-    observers.keys().map(modified).collect()
+    observers.keys().map(|resource| last_published(resource)).collect()
 }
 
 struct Observer {

@@ -21,7 +21,7 @@ pub(crate) mod votes;
 pub(crate) mod xml;
 
 pub(crate) use published::attribute_daemon;
-pub(crate) use published::published_file;
+pub(crate) use published::last_published;
 pub(crate) use status::Running;
 pub(crate) use tools::Tools;
 

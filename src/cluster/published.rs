@@ -30,8 +30,12 @@ struct Contents {
     values: BTreeMap<String, (Option<String>, SystemTime)>,
 }
 
-/// It changes whenever an agent publishes something new.
-pub(crate) fn published_file(resource: &str) -> PathBuf {
+/// Changes as soon as the local agent publishes a new score or problem.
+pub(crate) fn last_published(resource: &str) -> Option<SystemTime> {
+    published_file(resource).metadata().ok()?.modified().ok()
+}
+
+fn published_file(resource: &str) -> PathBuf {
     Path::new(RUN_DIRECTORY).join(format!("{resource}.published"))
 }
 

@@ -140,10 +140,8 @@ fn check_history(nodes: &Nodes) {
     );
     nodes.until("n1", "! crm_mon --output-as=xml | grep '<failure '");
     let history = nodes.run_on("n2", "baton history");
-    assert!(
-        history.contains("n1  the server failed: the server is not running"),
-        "{history}"
-    );
+    // The reason depends on whether a monitor was connected at the moment of the crash.
+    assert!(history.contains("n1  the server failed: the server "), "{history}");
 }
 
 fn go_through_network_faults(flavour: Flavour) {

@@ -5,7 +5,8 @@ use crate::health::healing::may_clear;
 use crate::mysql::backup::{BackupReport, Restorable};
 
 fn with_option(name: &str, json: &str) -> (ClusterContext, Overview) {
-    let option = format!("<crm_config><nvpair name='baton-db-{name}' value='{json}'/></crm_config><nodes>");
+    let option =
+        format!("<cluster_property_set><nvpair name='baton-db-{name}' value='{json}'/></cluster_property_set><nodes>");
     cluster_with(PAIR, ("<nodes>", &option))
 }
 

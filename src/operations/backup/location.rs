@@ -10,9 +10,10 @@ use crate::health::Health;
 use crate::mysql::backup::archive::Archive;
 use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::{BackupReport, shared};
+use crate::output;
+use crate::remote;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
-use crate::{output, remote};
 
 /// How long the archive may take to receive the last commits.
 const CATCH_UP: Duration = Duration::from_secs(15);

@@ -19,6 +19,8 @@ use crate::sys::files;
 pub(super) struct Data {
     /// From the first attempt until the node is healthy.
     pauses: Option<Pauses>,
+    /// Its promotion score is not that of a healthy node.
+    pub(super) is_suspect: bool,
 }
 
 impl Data {
@@ -32,7 +34,8 @@ impl Data {
             return Ok(());
         }
         let unfinished = files::read(&rebuild::marker(context))?;
-        if unfinished.is_none() && context.score(&node) >= Some(score::REPLICA_LAGGING.into()) {
+        self.is_suspect = unfinished.is_some() || context.score(&node) < Some(score::REPLICA_LAGGING.into());
+        if !self.is_suspect {
             self.pauses = None;
             return Ok(());
         }

@@ -36,6 +36,10 @@ struct Case {
 }
 
 impl Failures {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(super) fn step(&mut self, context: &ClusterContext) -> Result<()> {
         let node = &context.own_name;
         let mut failed = Vec::new();

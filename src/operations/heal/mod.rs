@@ -18,6 +18,11 @@ pub(crate) struct Healer {
 }
 
 impl Healer {
+    /// Whether the last step found nothing to do or to wait for.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.failures.is_empty() && !self.data.is_suspect
+    }
+
     /// Called every few seconds. Returns when a rebuild has ended.
     pub(crate) fn step(&mut self, context: &mut ClusterContext) -> Result<()> {
         let Ok(status) = context.status() else { return Ok(()) };
