@@ -20,8 +20,10 @@ const CRASH_WITH_TAIL: Words = both(
     r#"set -e
     others=$(crm_node --partition | tr ' ' '\n' | grep -vx -e {successor} -e '' | paste -sd,)
     nft "table inet tail { chain out { type filter hook output priority 0; tcp sport 3306 ip daddr { $others } drop; }; }"
-    $(command -v mariadb || command -v mysql) -e 'CREATE TABLE app.never_committed (id INT PRIMARY KEY)' >/dev/null 2>&1 &
-    sleep 2
+    client=$(command -v mariadb || command -v mysql)
+    $client -e 'CREATE TABLE app.never_committed (id INT PRIMARY KEY)' >/dev/null 2>&1 &
+    until $client -Ne "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'" | grep -q '[1-9]'; do sleep 0.1; done
+    sleep 0.5
     pkill -KILL --exact 'mariadbd|mysqld'
     setsid --fork sh -c 'until baton status | grep "is primary" | grep -qv {successor}; do sleep 0.5; done; nft delete table inet tail' \
         >/dev/null 2>&1"#,
