@@ -168,7 +168,8 @@ fn request(context: &mut ClusterContext, mut settings: BackupSettings) -> Result
         Deadline::after(STEP).pause(STEP);
         let mut reports = shared::reports(&context.tools, &context.resource.id)?;
         reports.retain(|_, report| report.request >= settings.request);
-        let has_all = context.nodes().iter().all(|node| reports.contains_key(node));
+        let has_reported = |node: &String| reports.contains_key(node) || !context.is_ready(node);
+        let has_all = context.nodes().iter().all(has_reported);
         let is_stuck = |node: &String| {
             let has_failed = reports
                 .get(node)
@@ -179,7 +180,7 @@ fn request(context: &mut ClusterContext, mut settings: BackupSettings) -> Result
         if let Some((node, percent)) = reports.iter().find_map(|(node, it)| Some((node, it.percent?))) {
             ticker.describe(format!("{node} has copied {percent}%"));
             begin = Deadline::after(BEGIN);
-        } else if done.is_some() || begin.expired() || has_all && context.nodes().iter().all(is_stuck) {
+        } else if begin.expired() || has_all && (done.is_some() || context.nodes().iter().all(is_stuck)) {
             context.refresh()?;
             match done {
                 Some((node, _)) => output::say_painted(Colour::Green, &format!("The backup on {node} is complete.")),
