@@ -30,8 +30,10 @@ const CRASH_WITH_TAIL: Words = both(
         sleep 1.5
     fi
     pkill -KILL --exact 'mariadbd|mysqld'
-    setsid --fork sh -c 'until baton status | grep "is primary" | grep -qv {successor}; do sleep 0.5; done; nft delete table inet tail' \
-        >/dev/null 2>&1"#,
+    # The kernel goes on sending what the killed server wrote, until the other end closes the connection.
+    setsid --fork sh -c 'until baton status | grep "is primary" | grep -qv {successor}; do sleep 0.5; done
+        while ss -Htn state fin-wait-1 sport = :3306 | grep -q .; do sleep 0.2; done
+        nft delete table inet tail' >/dev/null 2>&1"#,
 );
 const CRASH: &[Step] = &[Shell(Successor, CRASH_WITH_TAIL), Expect(NewPrimary), Expect(Whole)];
 /// Needs [`LATE_FALLBACK`].
