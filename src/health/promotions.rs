@@ -20,7 +20,7 @@ pub(crate) fn recent(context: &ClusterContext) -> Vec<Promotion> {
     promotions
 }
 
-/// Each failover is harmless by itself, but a series has a cause that somebody must find.
+/// Each failover is harmless by itself, but a series has a cause that needs investigation.
 pub(super) fn repeated_failovers(context: &ClusterContext) -> Option<Problem> {
     const REPEATED: usize = 3;
     const PERIOD_SECONDS: i64 = 3600;

@@ -36,7 +36,7 @@ fn self_healing(context: &ClusterContext) -> Option<Finding> {
         return None;
     }
     let text = format!(
-        "self-healing is off, so after some failures the cluster stays degraded until somebody types a command. Once all \
+        "self-healing is off, so after some failures the cluster stays degraded until it is repaired manually. Once all \
          nodes run this version of baton, turn it on (or set {SELF_HEAL}=false to keep it off):"
     );
     let set = ["--set-parameter", SELF_HEAL, "--parameter-value", "true"];

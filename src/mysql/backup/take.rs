@@ -80,7 +80,7 @@ fn write(config: &Config, assignment: &Assignment, request: u64) -> Result<()> {
     let after = connect::local(config, ASK)?.observe()?;
     if before.read_only && after.read_only && after.own_transactions() != before.own_transactions() {
         return Err(Error::State(
-            "somebody wrote on this replica during the backup".to_owned(),
+            "this replica had local writes during the backup".to_owned(),
         ));
     }
     let before = before.gtids.resume_position();

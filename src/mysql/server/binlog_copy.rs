@@ -1,5 +1,5 @@
 //! Copies the end of a crashed primary's binary log, before crash recovery or a rebuild removes transactions from it. They were not
-//! confirmed to a client, but somebody may want their statements.
+//! confirmed to a client, but an administrator may need their statements.
 
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -93,7 +93,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     Scenario {
         name: "errant-flush",
-        story: "somebody flushes tables on a replica, which counts as a transaction: once while idle, and once under load",
+        story: "FLUSH TABLES runs on a replica, which counts as a transaction: once while idle, and once under load",
         runs: &[test(MARIADB, 2), release(MARIADB, 3), release(MYSQL_9, 3)],
         bound: 3,
         script: &[
