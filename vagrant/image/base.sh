@@ -22,5 +22,6 @@ fi
 
 # The checksum lets `lab` see that this script did not change since.
 checksum=$(sha256sum "$0" | cut -c1-16)
-mmdebstrap "${options[@]}" "$flavour" - |
-    docker import --change "LABEL baton.inputs=$checksum" - "baton-lab-base:$flavour"
+# Docker also imports the output of a failed bootstrap, so the image gets its name afterwards.
+image=$(mmdebstrap "${options[@]}" "$flavour" - | docker import --change "LABEL baton.inputs=$checksum" -)
+docker tag "$image" "baton-lab-base:$flavour"
