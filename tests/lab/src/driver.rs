@@ -213,7 +213,7 @@ pub fn program(name: impl AsRef<OsStr>) -> Command {
 /// Runs a command that must succeed. Returns its standard output.
 pub fn output(mut command: Command) -> Result<String> {
     let arguments: Vec<_> = command.get_args().map(|argument| argument.to_string_lossy()).collect();
-    let shown = arguments.join(" ");
+    let shown = abridged(&arguments.join(" "));
     let output = command
         .output()
         .map_err(|error| format!("cannot run {shown}: {error}"))?;
@@ -223,4 +223,13 @@ pub fn output(mut command: Command) -> Result<String> {
     let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     let printed = format!("{}\n{}", stdout.trim(), stderr.trim());
     Err(format!("{shown} ended with {}: {}", output.status, printed.trim()))
+}
+
+/// A long script would push its own output out of a test report.
+fn abridged(command: &str) -> String {
+    const LONGEST: usize = 20;
+    match command.lines().collect::<Vec<_>>()[..] {
+        [first, ref between @ .., last] if between.len() > LONGEST => format!("{first} ... {last}"),
+        _ => command.to_owned(),
+    }
 }
