@@ -19,7 +19,7 @@ print(repair["node"], repair["action"], repair["description"])'"#;
 const CRASH_WITH_TAIL: Words = both(
     r#"set -e
     others=$(crm_node --partition | tr ' ' '\n' | grep -vx -e {successor} -e '' | paste -sd,)
-    nft "table inet tail { chain out { type filter hook output priority 0; tcp sport 3306 ip daddr { $others } drop; }; }"
+    nft "table inet tail$$ { chain out { type filter hook output priority 0; tcp sport 3306 ip daddr { $others } drop; }; }"
     client=$(command -v mariadb || command -v mysql)
     $client -e 'CREATE TABLE app.never_committed (id INT PRIMARY KEY)' >/dev/null 2>&1 &
     until $client -Ne "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'" | grep -q '[1-9]'; do sleep 0.1; done
@@ -30,10 +30,10 @@ const CRASH_WITH_TAIL: Words = both(
         sleep 1.5
     fi
     pkill -KILL --exact 'mariadbd|mysqld'
-    # The kernel goes on sending what the killed server wrote, until the other end closes the connection.
-    setsid --fork sh -c 'until baton status | grep "is primary" | grep -qv {successor}; do sleep 0.5; done
-        while ss -Htn state fin-wait-1 sport = :3306 | grep -q .; do sleep 0.2; done
-        nft delete table inet tail' >/dev/null 2>&1"#,
+    # The kernel goes on sending what the killed server wrote. Drop only that, until the other nodes have closed those connections.
+    ports=$(ss -Htn sport = :3306 | awk '$3 > 0 { sub(/.*:/, "", $5); print $5 }' | paste -sd,)
+    nft "flush chain inet tail$$ out; add rule inet tail$$ out tcp sport 3306 tcp dport { ${ports:-0} } ip daddr { $others } drop"
+    setsid --fork sh -c "sleep 30; nft delete table inet tail$$" >/dev/null 2>&1"#,
 );
 const CRASH: &[Step] = &[Shell(Successor, CRASH_WITH_TAIL), Expect(NewPrimary), Expect(Whole)];
 /// Needs [`LATE_FALLBACK`].
