@@ -50,6 +50,20 @@ fn a_failure_is_cleared_unless_that_could_disturb_a_recovery() {
 }
 
 #[test]
+fn the_last_primary_is_known_while_pacemaker_shows_none() {
+    let epoch = r#"{"format":2,"number":1,"node":"n1","server_id":1,"position":"","opened_at":"","evidence":"","ackers":{},
+        "required":0,"baseline":"","version":1}"#;
+    for (has_quorum, is_running, expected) in [(true, true, Some("n1")), (false, true, None), (true, false, None)] {
+        let (mut context, _) = with_option("epoch", epoch);
+        let status = context.cluster.as_mut().unwrap();
+        status.quorum = has_quorum;
+        status.instances[0].promoted = false;
+        status.instances[0].nodes.retain(|_| is_running);
+        assert_eq!(context.last_primary().as_deref(), expected);
+    }
+}
+
+#[test]
 fn three_failovers_in_an_hour_are_a_notice_for_that_hour() {
     let entry = |minute| {
         format!(

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
-use crate::context::ClusterContext;
+use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::mysql::backup::archive::Archive;
@@ -69,7 +69,7 @@ impl<'a> Location<'a> {
         let own = self.context.as_ref().map(|it| self.directory.join(&it.resource.id));
         let roots = Archive::roots_in(&own.filter(|path| path.is_dir()).unwrap_or(self.directory.clone()))?;
         let (now, deadline) = (clock::unix_seconds(), Deadline::after(CATCH_UP));
-        let is_archiving = self.is_live && self.context.as_ref().is_some_and(|it| it.primary().is_some());
+        let is_archiving = self.is_live && self.context.as_ref().is_some_and(|it| it.last_primary().is_some());
         loop {
             let archives = roots
                 .iter()
@@ -96,6 +96,19 @@ impl<'a> Location<'a> {
             .map_or_else(clock::host_name, |it| it.own_name.clone());
         let default = self.directory.join(format!("{name}-{node}"));
         Scratch::at(resource, self.options.into.as_deref().unwrap_or(&default))
+    }
+
+    /// The command that runs `client` on the primary. The cluster is asked again, because a restore can take hours.
+    pub(super) fn on_primary(&self, client: &str) -> String {
+        let Some(context) = &self.context else {
+            return client.to_owned();
+        };
+        let now = ClusterContext::find(Some(&context.resource.id), PATIENT);
+        match now.ok().and_then(|now| now.last_primary()) {
+            Some(primary) if primary == context.own_name => client.to_owned(),
+            Some(primary) => format!("ssh {primary} {client}"),
+            None => format!("ssh PRIMARY {client}"),
+        }
     }
 
     /// The other nodes' reports, unless the administrator has named a directory on this one.

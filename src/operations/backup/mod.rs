@@ -15,6 +15,7 @@ use crate::health::Health;
 use crate::health::backups::{self, Reports};
 use crate::health::problems::Problem;
 use crate::mysql::backup::{BackupSettings, shared, take};
+use crate::mysql::stored;
 use crate::output::{self, Colour, Consent, Ticker};
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, random};
@@ -80,6 +81,20 @@ pub(crate) fn run(context: Result<ClusterContext>, command: Option<&Command>) ->
         }
         Some(Command::Verify(options)) => restore::verify(context, options),
         Some(Command::Stop(consent)) => stop(&context?, consent.yes),
+    }
+}
+
+impl ClusterContext {
+    /// The primary, or else the running server that was primary last. After a parameter change, Pacemaker may show no primary
+    /// for some seconds, while that server goes on committing.
+    pub(crate) fn last_primary(&self) -> Option<String> {
+        if let Some(primary) = self.primary() {
+            return Some(primary);
+        }
+        let epoch = stored::epoch(&self.configuration, &self.resource.id).ok()??;
+        // Without quorum, the other nodes may have opened a later epoch.
+        let is_current = self.cluster.as_ref().is_ok_and(|status| status.quorum);
+        (is_current && self.runs_on(&self.resource.id, &epoch.node)).then_some(epoch.node)
     }
 }
 

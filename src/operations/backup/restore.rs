@@ -173,26 +173,20 @@ fn unreachable(location: &Location<'_>, archives: &[Archive], periods: &[Period<
 }
 
 fn print_next_steps(location: &Location<'_>, scratch: &Scratch, period: Period<'_>) {
-    let (client, dump, dump_options) = period.backup.tools();
+    let client = period.backup.client();
     let login = format!("--defaults-file={}", quoted(&scratch.client_file()));
     let node = location
         .context
         .as_ref()
         .map_or_else(clock::host_name, |it| it.own_name.clone());
-    let primary = location.context.as_ref().and_then(ClusterContext::primary);
-    let load = match primary.filter(|primary| *primary != node) {
-        Some(primary) => format!("ssh {primary} {client}"),
-        None => client.to_owned(),
-    };
+    let (dump, load) = (period.backup.dump_command(&login), location.on_primary(client));
     output::say_painted(
         Colour::Green,
         &format!("The scratch server is running on {node}. The live data is unchanged."),
     );
     output::say(&format!("\nOn {node}, to look at it:\n    {client} {login}"));
-    output::say("To copy a table back, REPLACING the live table and any later changes in it:");
-    output::say(&format!(
-        "    {dump} {login} {dump_options} SCHEMA TABLE | {load} SCHEMA"
-    ));
+    output::say("To copy a table to the primary, REPLACING the live table and any later changes in it:");
+    output::say(&format!("    {dump} | {load} SCHEMA"));
     output::say("To make it a new cluster, stop it:");
     output::say(&format!("    {client} {login} -e 'DROP USER CURRENT_USER; SHUTDOWN'"));
     let data = quoted(&scratch.data());

@@ -202,14 +202,14 @@ pub(super) fn is_healthy_replica(context: &ClusterContext, node: &str) -> bool {
     };
     let compared = Record::read(&context.configuration, &context.resource.id);
     let differs = compared.differences.iter().any(|it| it.nodes.contains(node));
-    is_healthy && !differs && context.is_ready(node) && context.primary().is_some_and(|primary| primary != node)
+    is_healthy && !differs && context.is_ready(node) && context.last_primary().is_some_and(|primary| primary != node)
 }
 
-/// None while there is no primary.
+/// None while no server is, or was last, the primary.
 fn assignment(context: &ClusterContext, settings: &BackupSettings, root: &Path) -> Result<Option<Assignment>> {
     let epoch = stored::epoch(&context.configuration, &context.resource.id)?;
     let primary = context
-        .primary()
+        .last_primary()
         .filter(|node| epoch.as_ref().is_none_or(|epoch| epoch.node == *node));
     let mut replicas = context.nodes();
     replicas.retain(|node| is_healthy_replica(context, node));

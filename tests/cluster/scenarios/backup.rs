@@ -3,9 +3,7 @@
 use lab::family::both;
 
 use super::healing::{CRASH_AND_REJOIN, LAST_REPAIR};
-use super::{
-    DEBIAN_12, EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test,
-};
+use super::{DEBIAN_12, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{CaughtUp, Prints, Whole};
 use crate::script::Step::{self, Baton, CleanUp, Expect, Pause, Resume, Shell};
 use crate::script::Who::{Primary, Replica, Successor};
@@ -54,7 +52,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             ),
             CRASH_AND_REJOIN[0],
             CRASH_AND_REJOIN[1],
-            EARLY_FALLBACK,
             Pause,
             step!(Successor, "drop_and_restore"),
             Resume,

@@ -29,15 +29,33 @@ refused() {
     tr -s ' \n' ' ' </tmp/refused | grep -F -- "$text" || { cat /tmp/refused >&2; return 1; }
 }
 
+# After a cleanup, a parameter change makes Pacemaker promote the primary again, and show none meanwhile. The lock makes that last.
+change_parameter() {
+    flock --no-fork /run/baton/db.role.lock sleep 45 >/dev/null 2>&1 &
+    lock=$!
+    crm_resource --resource db --set-parameter alone_after --parameter-value 1s
+    crm_resource --wait --timeout 3s >/dev/null 2>&1 || true
+}
+
 # On the primary, while the clients pause.
 drop_and_restore() {
+    change_parameter
     rows='SELECT COUNT(*), SUM(CRC32(CONCAT(writer, 0x2d, number))) FROM app.writes'
     before=$(sql "$rows")
     sql 'DROP TABLE app.writes'
 
     baton restore --list app.writes >/tmp/list
     baton restore --until "$(grep -B1 'DROP TABLE' /tmp/list | tail -2 | awk 'NR == 1 { print $4 }')" >/tmp/restore
-    on_scratch_node /tmp/restore "$(grep 'SCHEMA TABLE' /tmp/restore | sed 's/SCHEMA/app/g; s/TABLE/writes/')"
+    kill $lock || true
+    copy=$(grep 'SCHEMA TABLE' /tmp/restore | sed 's/SCHEMA/app/g; s/TABLE/writes/')
+    # As after a failover between the restore and this command.
+    replica=$(crm_node --partition | tr ' ' '\n' | grep -vx -m1 "$(crm_node --name)")
+    case $client in
+        mariadb) error='READ ONLY transaction' ;;
+        mysql) error=super-read-only ;;
+    esac
+    refused "$error" on_scratch_node /tmp/restore "${copy%|*} | ssh $replica $client app"
+    on_scratch_node /tmp/restore "$copy"
 
     test "$(sql "$rows")" = "$before"
     test "$(ask_scratch /tmp/restore 'SHOW TABLES FROM app')" = writes

@@ -247,11 +247,19 @@ impl Scratch {
 }
 
 impl Backup {
-    /// The command-line client for its server, and the dump command with the options that suit a load into a cluster.
-    pub(crate) fn tools(&self) -> (&'static str, &'static str, &'static str) {
+    pub(crate) fn client(&self) -> &'static str {
+        self.server.client()
+    }
+
+    /// The shell command that prints a table as SQL which only a writable server accepts: the primary may change before the
+    /// administrator runs it.
+    pub(crate) fn dump_command(&self, login: &str) -> String {
         match self.server.family {
-            Family::MariaDb => ("mariadb", "mariadb-dump", "--hex-blob"),
-            Family::MySql => ("mysql", "mysqldump", "--hex-blob --set-gtid-purged=OFF"),
+            // MariaDB's read_only does not stop root.
+            Family::MariaDb => {
+                format!("(echo 'SET tx_read_only = @@read_only;'; mariadb-dump {login} --hex-blob SCHEMA TABLE)")
+            }
+            Family::MySql => format!("mysqldump {login} --hex-blob --set-gtid-purged=OFF SCHEMA TABLE"),
         }
     }
 }
