@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::signal::{Signal, killpg};
+use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
 
 use crate::error::{Error, Result, seconds};
@@ -108,6 +109,7 @@ impl Command {
             let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
             // A program that waits for a disk which does not answer cannot end, and is left alone.
             let _ = Deadline::after(REAP).poll("a killed process to exit", STEP, || self.status(&mut child));
+            reap_later(&mut child);
         }
         result
     }
@@ -240,6 +242,14 @@ pub(crate) fn respawn(applet: &str, arguments: &[String], stdout: OwnedFd) -> Re
         .spawn()
         .map(|_| ())
         .map_err(|error| Error::os(format!("starting {applet} in the background"), error))
+}
+
+/// Keeps a program that is still running from becoming a zombie process, which a service would have until its own end.
+pub(crate) fn reap_later(child: &mut Child) {
+    if let Ok(None) = child.try_wait() {
+        let pid = Pid::from_raw(child.id().cast_signed());
+        let _ = std::thread::Builder::new().spawn(move || waitpid(pid, None));
+    }
 }
 
 /// Reads what is in a pipe, without waiting for more.

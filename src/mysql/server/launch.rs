@@ -17,7 +17,7 @@ use crate::mysql::state::{Answer, Liveness, Seen, Server};
 use crate::ocf::env::Context;
 use crate::ocf::log;
 use crate::sys::deadline::Deadline;
-use crate::sys::files;
+use crate::sys::{command, files};
 
 /// More than all variables of a server take.
 const LONGEST_PERSISTED: u64 = 1024 * 1024;
@@ -78,6 +78,14 @@ impl Launched {
             return Error::NeedsRebuild(reason);
         }
         Error::State(reason)
+    }
+}
+
+impl Drop for Launched {
+    fn drop(&mut self) {
+        if let Launched::Directly(child) = self {
+            command::reap_later(child);
+        }
     }
 }
 

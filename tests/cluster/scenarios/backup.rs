@@ -43,6 +43,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 LAST_REPAIR,
                 &[both("{primary} rebuilt"), both("no client saw committed")],
             )),
+            // The service has started servers for the rebuild.
+            Shell(Primary, both("pgrep --runstates Z --older 3 --euid mysql; test $? = 1")),
             Shell(
                 Primary,
                 both(
