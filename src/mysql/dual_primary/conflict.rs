@@ -23,6 +23,8 @@ const ATTRIBUTE: &str = "conflict-rows";
 /// How long a monitor searches, and how often it repeats that for the same conflict.
 const SEARCH: Duration = Duration::from_secs(8);
 const REFRESH: Duration = Duration::from_secs(30);
+/// For reading the attribute.
+const READ: Duration = Duration::from_secs(20);
 /// How many conflicts are shown, and how much of each value and line.
 const SHOWN: usize = 5;
 const LONGEST_VALUE: usize = 40;
@@ -176,9 +178,10 @@ pub(super) fn publish(node: &PairHost<'_>, server: &Server) -> Result<()> {
         .map(drop)
 }
 
-/// What each node has published last.
+/// What each node has published last. It has its own time limit: the caller's may be used up, and the alert is sent only once.
 pub(crate) fn published_rows(tools: &Tools, resource: &str) -> Result<BTreeMap<String, Vec<String>>> {
-    let published = Cluster::outside_action(tools.clone(), resource, "").private_of_all(&fact(resource, ATTRIBUTE))?;
+    let tools = tools.with(Deadline::after(READ));
+    let published = Cluster::outside_action(tools, resource, "").private_of_all(&fact(resource, ATTRIBUTE))?;
     let read = |(node, json): (String, String)| Some((node, serde_json::from_str(&json).ok()?));
     Ok(published.into_iter().filter_map(read).collect())
 }
