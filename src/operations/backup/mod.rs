@@ -86,7 +86,7 @@ pub(crate) fn run(context: Result<ClusterContext>, command: Option<&Command>) ->
 
 impl ClusterContext {
     /// The primary, or else the running server that was primary last. After a parameter change, Pacemaker may show no primary
-    /// for some seconds, while that server goes on committing.
+    /// for some seconds, while that server still accepts writes.
     pub(crate) fn last_primary(&self) -> Option<String> {
         if let Some(primary) = self.primary() {
             return Some(primary);
