@@ -41,7 +41,8 @@ impl World {
         let machine = self.machine(node);
         let record = Rc::make_mut(&mut machine.record);
         let differs = machine.server.unacknowledged != record.unacknowledged;
-        // Only self-healing reads it.
+        // Only self-healing reads these.
+        record.received_at_promotion = crate::mysql::gtid::Position::default();
         record.demoted_at = crate::mysql::gtid::Position::default();
         (record.unacknowledged, machine.server.unacknowledged) = (0, u64::from(differs));
     }

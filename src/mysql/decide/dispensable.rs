@@ -2,7 +2,7 @@
 
 use super::completeness::with_epoch;
 use super::repair::is_harmless;
-use crate::mysql::gtid::GtidState;
+use crate::mysql::gtid::{GtidState, Position};
 use crate::mysql::state::{Epoch, Record, Server, Transaction};
 
 /// A transaction that this node has and the primary lacks.
@@ -30,6 +30,8 @@ pub(crate) enum Surplus {
     Harmless(usize),
     /// Transactions of a former primary that no replica had acknowledged.
     Uncommitted(usize),
+    /// Such transactions on a replica, which received them after it had reported its position.
+    ReceivedLate,
 }
 
 /// Whether this former primary has not replicated since, and the primary has every transaction that it reported as committed.
@@ -50,8 +52,16 @@ fn was_written_as_primary(extra: &Extra, record: &Record) -> bool {
     }
 }
 
-/// The node's GTIDs without its own extra transactions. None if the primary lacks more than those, or they cannot be compared.
-pub(crate) fn common_part(mine: &Server, record: &Record, primary: &Server, epoch: &Epoch) -> Option<GtidState> {
+/// Whether a replica received these transactions from a former primary, whose successors provably have every committed one.
+fn arrived_late(lacking: &Position, record: &Record, epoch: &Epoch) -> bool {
+    let received = &record.received_at_promotion;
+    // A union also compares MariaDB's server IDs.
+    epoch.succeeds(record.awaits_successor_of) && received.union(lacking) == *received
+}
+
+/// The node's GTIDs without its own extra transactions, and what the primary lacks of the rest. None if that may include committed
+/// changes, or the two cannot be compared.
+pub(crate) fn compare(mine: &Server, record: &Record, primary: &Server, epoch: &Epoch) -> Option<(GtidState, Surplus)> {
     if record.is_new() || record.broken_history(Some(epoch)).is_some() || mine.gtid_problem().is_some() {
         return None;
     }
@@ -62,8 +72,12 @@ pub(crate) fn common_part(mine: &Server, record: &Record, primary: &Server, epoc
     for position in earlier.chain(&record.own_transactions) {
         shared = shared.union(position);
     }
-    let common = mine.gtids.without_own(mine.server_id, &mine.server_uuid, &shared);
-    theirs.lacks(&common).is_empty().then_some(common)
+    let replicated = mine.gtids.without_own(mine.server_id, &mine.server_uuid, &shared);
+    let lacking = theirs.lacks(&replicated);
+    if lacking.is_empty() {
+        return Some((replicated, Surplus::Nothing));
+    }
+    arrived_late(&lacking, record, epoch).then_some((replicated, Surplus::ReceivedLate))
 }
 
 /// None if one of them may be the only copy of a committed change.
@@ -82,7 +96,37 @@ pub(crate) fn judge(extras: &[Extra], record: &Record, epoch: &Epoch, memory_tab
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mysql::gtid::Position;
+
+    #[test]
+    fn a_replica_gives_up_only_what_it_had_received_by_a_proven_promotion() {
+        let at = |text: &str| Position::parse(text).unwrap();
+        let mysql = |numbers| format!("3e11fa47-71ca-11e1-9e33-c80aa9429562:{numbers}");
+        for (received, lacking, (number, proven, unproven_before), expected) in [
+            ("0-1-9", "0-1-9", (5, true, 0), true),
+            ("0-1-9", "0-1-8", (7, true, 4), true),
+            (&mysql("3-9"), &mysql("8-9"), (5, true, 0), true),
+            (&mysql("3-9"), &mysql("8-10"), (5, true, 0), false),
+            ("0-1-9", "0-1-10", (5, true, 0), false),
+            ("0-1-9", "0-1-9,0-7-8", (5, true, 0), false),
+            ("", "0-1-9", (5, true, 0), false),
+            ("0-1-9", "0-1-9", (5, false, 0), false),
+            ("0-1-9", "0-1-9", (7, true, 6), false),
+        ] {
+            let record = Record {
+                awaits_successor_of: 4,
+                received_at_promotion: at(received),
+                ..Record::default()
+            };
+            let epoch = Epoch {
+                number,
+                proven,
+                unproven_before,
+                ..Epoch::default()
+            };
+            let is_late = arrived_late(&at(lacking), &record, &epoch);
+            assert_eq!(is_late, expected, "{received} {lacking} {epoch:?}");
+        }
+    }
 
     #[test]
     fn rows_are_dispensable_only_if_their_commits_waited_and_proven_promotions_followed() {

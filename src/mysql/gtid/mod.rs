@@ -221,6 +221,14 @@ impl GtidState {
         }
     }
 
+    /// The receiver's position, including what was executed since.
+    pub(crate) fn received(&self) -> Position {
+        Position {
+            list: self.mariadb.received.clone(),
+            set: self.mysql.received.clone(),
+        }
+    }
+
     pub(crate) fn is_received_empty(&self) -> bool {
         self.mariadb.received.is_empty() && self.mysql.received.is_empty()
     }

@@ -67,6 +67,9 @@ pub(crate) struct Record {
     /// This node's own transactions when the agent demoted it; empty once it follows another node.
     #[serde(skip_serializing_if = "Position::is_empty")]
     pub(crate) demoted_at: Position,
+    /// What this replica had received when the former primary's successor was promoted without some of it; empty once it follows.
+    #[serde(skip_serializing_if = "Position::is_empty")]
+    pub(crate) received_at_promotion: Position,
     /// This primary was killed during a shutdown, in which MySQL reports commits as successful that no replica has.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) was_shutting_down: bool,

@@ -102,6 +102,9 @@ fn repair(context: &mut ClusterContext, condition: &Condition) -> Result<()> {
             "its time as primary had ended with transactions that no client saw committed ({count}); they are archived in {}/archive",
             state_directory(&context.resource.id).display()
         ),
+        (Some(Surplus::ReceivedLate), _) => {
+            "it had received transactions from the former primary that no client saw committed".to_owned()
+        }
         (Some(Surplus::Harmless(count)), _) => format!("it had errant transactions that changed no rows ({count})"),
         (Some(Surplus::Nothing), Code::ReceiverFailed) => {
             "the primary had purged binary logs that it needed".to_owned()

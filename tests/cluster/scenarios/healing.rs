@@ -5,8 +5,8 @@ use lab::family::{Family, Words, both};
 use super::errant::REPLICA_HAS_REJOINED;
 use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{CaughtUp, NewPrimary, Prints, Whole};
-use crate::script::Step::{self, CleanUp, Expect, In, Pause, Resume, Shell, Sql};
-use crate::script::Who::{Primary, Replica, Successor};
+use crate::script::Step::{self, CleanUp, Cluster, Expect, In, Pause, Resume, Shell, Sql};
+use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
 /// The repair, if it is from the last two minutes.
 pub(super) const LAST_REPAIR: &str = r#"baton history 1 --repairs --json | python3 -c '
@@ -34,6 +34,31 @@ const CRASH_WITH_TAIL: Words = both(
     ports=$(ss -Htn sport = :3306 | awk '$3 > 0 { sub(/.*:/, "", $5); print $5 }' | paste -sd,)
     nft "flush chain inet tail$$ out; add rule inet tail$$ out tcp sport 3306 tcp dport { ${ports:-0} } ip daddr { $others } drop"
     setsid --fork sh -c "sleep 30; nft delete table inet tail$$" >/dev/null 2>&1"#,
+);
+/// Both replicas report their positions without the primary's last transactions. Then the one that is not promoted gets them.
+const CRASH_WITH_LATE_DELIVERY: Words = both(
+    r#"set -e
+    client=$(command -v mariadb || command -v mysql)
+    ports=$($client -Ne "SELECT SUBSTRING_INDEX(host, ':', -1) FROM information_schema.processlist
+        WHERE command LIKE 'Binlog Dump%'" | paste -sd,)
+    nft "table inet late { chain out { type filter hook output priority 0; tcp sport 3306 tcp dport { $ports } drop; }; }"
+    until $client -Ne "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'" | grep -q '[1-9]'; do sleep 0.1; done
+    sleep 0.3
+    pkill -KILL --exact 'mariadbd|mysqld'
+    until test -e /run/promoting; do sleep 0.1; done
+    successor=$(cat /run/promoting)
+    nft "flush chain inet late out; add rule inet late out tcp sport 3306 tcp dport { $ports } ip daddr $successor drop"
+    while ss -Htn "sport = :3306 and not dst $successor" | grep -Ew "$(echo $ports | tr , '|')" | grep -q FIN-WAIT-1; do sleep 0.1; done
+    rm /run/promoting
+    setsid --fork sh -c "sleep 15; nft delete table inet late" >/dev/null 2>&1"#,
+);
+/// Tells the former primary who is being promoted, and waits for it.
+const INSTALL_PAUSING_HOOK: Words = both(
+    r#"cat >/etc/pausing-hook <<'END' && chmod 755 /etc/pausing-hook
+#!/bin/sh
+ssh {primary} "echo $(crm_node --name) >/run/promoting.new; mv /run/promoting.new /run/promoting
+    while test -e /run/promoting; do sleep 0.1; done"
+END"#,
 );
 const CRASH: &[Step] = &[Shell(Successor, CRASH_WITH_TAIL), Expect(NewPrimary), Expect(Whole)];
 /// Needs [`LATE_FALLBACK`].
@@ -74,6 +99,29 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                     "cd /var/lib/mysql/.baton && test -d automatic/app && rmdir before-rebuild-* && ls | wc -l | grep -x 1",
                 ),
             ),
+        ],
+    },
+    Scenario {
+        name: "replica-ahead-after-crash",
+        story: "a crashed primary's uncommitted transactions reach one replica, while the other is promoted without them",
+        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        bound: 15,
+        script: &[
+            CleanUp,
+            Shell(Replica, INSTALL_PAUSING_HOOK),
+            Shell(Sibling, INSTALL_PAUSING_HOOK),
+            Cluster("crm_resource --resource db --set-parameter pre_promote_hook --parameter-value /etc/pausing-hook"),
+            LATE_FALLBACK,
+            Shell(Primary, CRASH_WITH_LATE_DELIVERY),
+            Expect(NewPrimary),
+            Cluster("crm_resource --resource db --delete-parameter pre_promote_hook"),
+            Expect(Whole),
+            Expect(Prints(
+                Successor,
+                "baton history 2 --repairs",
+                &[both("received transactions from the former primary")],
+            )),
+            EARLY_FALLBACK,
         ],
     },
     Scenario {

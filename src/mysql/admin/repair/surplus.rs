@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::{ASK, Replica};
 use crate::error::Result;
 use crate::mysql::agent::host::directory;
-use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, common_part, judge, was_succeeded};
+use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, compare, judge, was_succeeded};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::{binlog_copy, log_events, log_files, observe};
 use crate::mysql::state::Record;
@@ -20,14 +20,14 @@ impl Replica {
         let Some(epoch) = host.epoch()? else { return Ok(None) };
         // Asked last: what this node has received since is no difference.
         let primary = observe::remote(&self.config, &epoch.node, ASK)?;
-        let common = common_part(&server, &record, &primary, &epoch);
-        let Some(common) = common.filter(|_| server.read_only && !primary.read_only) else {
+        let compared = compare(&server, &record, &primary, &epoch);
+        let Some((replicated, surplus)) = compared.filter(|_| server.read_only && !primary.read_only) else {
             return Ok(None);
         };
-        if common.covers(&server.own_transactions()) {
-            return Ok(Some(Surplus::Nothing));
+        if replicated.covers(&server.own_transactions()) {
+            return Ok(Some(surplus));
         }
-        let Some(found) = self.read_errant(&server, &common)? else {
+        let Some(found) = self.read_errant(&server, &replicated)? else {
             return Ok(None);
         };
         let (files, origin) = self.logs_of_promoted_process(Path::new(&server.binlog_base), &record)?;

@@ -145,10 +145,28 @@ fn after_promotion(resource: &Resource<'_>) {
         follow::run(resource, primary, resource.cluster.epoch()?.as_ref())
     });
     match followed {
-        Ok(None) => {}
+        Ok(None) => return,
         Ok(Some(reason)) => log::error(&reason.to_string()),
         Err(error) => log::warning(&format!("cannot replicate from {primary} yet: {error}")),
     }
+    if let Err(error) = note_late_transactions(resource) {
+        log::warning(&format!("cannot record what this replica has received: {error}"));
+    }
+}
+
+/// A crashed primary's last transactions can arrive after the position report. Self-healing must tell them from those of a
+/// server that somebody starts later.
+fn note_late_transactions(resource: &Resource<'_>) -> Result<()> {
+    let reported = resource.store.record()?.awaits_successor_of;
+    let epoch = resource.cluster.epoch()?;
+    let Some(epoch) = epoch.filter(|epoch| reported > 0 && epoch.number == reported + 1) else {
+        return Ok(());
+    };
+    let received = resource.server.connect()?.observe()?.gtids.received();
+    if epoch.position.reaches(&received) {
+        return Ok(());
+    }
+    resource.remember(|record| record.received_at_promotion = received)
 }
 
 /// Before a replica stops, it sends its readers away, and the primary stops waiting for it. Either change makes Pacemaker

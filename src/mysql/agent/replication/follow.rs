@@ -243,6 +243,7 @@ fn remember_following(record: &mut Record, own_transactions: Position, epoch: Op
     record.damage = None;
     record.primary_binlog = None;
     record.demoted_at = Position::default();
+    record.received_at_promotion = Position::default();
     record.generation = epoch.map_or(0, |epoch| epoch.generation);
     record.awaits_successor_of = 0;
     record.own_transactions = Some(own_transactions);
