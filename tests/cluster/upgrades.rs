@@ -58,6 +58,7 @@ impl Release {
 /// The latest release, whose clusters its own `baton setup` builds, with alerts and HTTP.
 pub(crate) const LATEST: &str = "08f3bee";
 const ALERT_PROGRAM: &str = "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
+const INSTALL_PACKAGE: &str = "cat >/root/baton.deb && dpkg --force-confnew --install /root/baton.deb";
 
 pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
     let old = PathBuf::from(lab::output(lab.script("tests/old-build", &[LATEST]))?.trim());
@@ -76,7 +77,19 @@ pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
     for node in lab.nodes() {
         lab.feed(node, PROVIDE_BUILDS, &new)?;
     }
-    fixture.check(scenarios::named("upgrade-pair")?)
+    fixture.check(scenarios::named("upgrade-pair")?)?;
+    turn_on_self_healing(screen, lab)
+}
+
+fn turn_on_self_healing(screen: &Screen, lab: &Lab) -> Result<()> {
+    let package = lab::install::package()?.join("baton.deb");
+    for node in lab.nodes() {
+        lab.feed(node, INSTALL_PACKAGE, &package)?;
+    }
+    lab.shell(Node::FIRST, "baton doctor --fix --yes | grep 'done: .*self_heal'")?;
+    let mut fixture = Fixture::find(screen, lab)?;
+    assert!(fixture.heals_itself);
+    fixture.check(scenarios::named("address-lost")?)
 }
 
 /// A rolling upgrade of the database server, from the lab's MySQL 8.0.

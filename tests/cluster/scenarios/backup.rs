@@ -1,11 +1,12 @@
 //! `baton backup` and `baton restore`. backup.sh has the commands.
 
+use lab::Fault::Kill;
 use lab::family::both;
 
 use super::healing::{CRASH_AND_REJOIN, LAST_REPAIR};
-use super::{DEBIAN_12, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
-use crate::script::Expect::{CaughtUp, Prints, Whole};
-use crate::script::Step::{self, Baton, CleanUp, Expect, Pause, Resume, Shell};
+use super::{DEBIAN_12, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, dual_primary, release, test};
+use crate::script::Expect::{CaughtUp, NewPrimary, Prints, Whole};
+use crate::script::Step::{self, Baton, CleanUp, Expect, Hit, Pause, Resume, Shell, Write};
 use crate::script::Who::{Primary, Replica, Successor};
 
 macro_rules! step {
@@ -55,7 +56,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             CRASH_AND_REJOIN[0],
             CRASH_AND_REJOIN[1],
             Pause,
-            step!(Successor, "drop_and_restore"),
+            step!(Successor, "restore_during_role_changes"),
             Resume,
             Expect(Prints(
                 Successor,
@@ -63,6 +64,36 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("min ago, on n"), both("Restorable:"), both("exit status 0")],
             )),
             step!(Successor, "stop_backups"),
+        ],
+    },
+    Scenario {
+        name: "dual-dropped-table-restored",
+        story: "clients write to both servers of a pair through a backup and a crash, and a dropped table is restored",
+        runs: dual_primary::ON_BOTH,
+        bound: 30,
+        script: &[
+            CleanUp,
+            SET_UP,
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            Expect(Whole),
+            Write(2),
+            Pause,
+            Baton(Successor, "verify"),
+            step!(Successor, "drop_and_restore; copy_table_back"),
+            Resume,
+            step!(Successor, "stop_backups"),
+        ],
+    },
+    Scenario {
+        name: "nightly-backup",
+        story: "a backup is taken at the chosen time, and an old one is deleted once a newer one covers the retention period",
+        runs: &[release(MARIADB, 2)],
+        bound: 5,
+        script: &[
+            CleanUp,
+            step!(Replica, "back_up_nightly"),
+            step!(Primary, "stop_backups"),
         ],
     },
     Scenario {

@@ -39,15 +39,26 @@ change_parameter() {
 
 # On the primary, while the clients pause.
 drop_and_restore() {
-    change_parameter
     rows='SELECT COUNT(*), SUM(CRC32(CONCAT(writer, 0x2d, number))) FROM app.writes'
     before=$(sql "$rows")
     sql 'DROP TABLE app.writes'
 
     baton restore --list app.writes >/tmp/list
     baton restore --until "$(grep -B1 'DROP TABLE' /tmp/list | tail -2 | awk 'NR == 1 { print $4 }')" >/tmp/restore
-    kill $lock || true
     copy=$(grep 'SCHEMA TABLE' /tmp/restore | sed 's/SCHEMA/app/g; s/TABLE/writes/')
+}
+
+copy_table_back() {
+    on_scratch_node /tmp/restore "$copy"
+    test "$(sql "$rows")" = "$before"
+    test "$(ask_scratch /tmp/restore 'SHOW TABLES FROM app')" = writes
+    on_scratch_node /tmp/restore 'baton restore --remove'
+}
+
+restore_during_role_changes() {
+    change_parameter
+    drop_and_restore
+    kill $lock || true
     # As after a failover between the restore and this command.
     replica=$(crm_node --partition | tr ' ' '\n' | grep -vx -m1 "$(crm_node --name)")
     case $client in
@@ -55,11 +66,7 @@ drop_and_restore() {
         mysql) error=super-read-only ;;
     esac
     refused "$error" on_scratch_node /tmp/restore "${copy%|*} | ssh $replica $client app"
-    on_scratch_node /tmp/restore "$copy"
-
-    test "$(sql "$rows")" = "$before"
-    test "$(ask_scratch /tmp/restore 'SHOW TABLES FROM app')" = writes
-    on_scratch_node /tmp/restore 'baton restore --remove'
+    copy_table_back
 }
 
 # On the primary: 20 MB in one statement, and a DELETE among other changes.
@@ -121,6 +128,30 @@ survive_trouble() {
     rm "$file"
     refused 'the binary logs have a gap from' baton restore --from /var/backups/copy --until latest
     rm -r /var/backups/copy
+}
+
+# FIELD DAYS FILE
+backdate() {
+    sed --in-place "s/\"$1\": *[0-9]*/\"$1\": $(date --date "$2 days ago" +%s)/" "$3"
+}
+
+# On the node that takes the backups.
+back_up_nightly() {
+    backups=$directory/db/$(crm_node --name)/backups
+    baton backup setup $directory --at "$(date --date '90 seconds' +%H:%M)" --keep-days 1
+    # Ends the pause of 15 minutes between two backups.
+    systemctl restart baton-maintenance
+    timeout 120 sh -c "until ls $backups/*Z/backup.json | sed -n 2p | grep .; do sleep 1; done"
+
+    set -- "$backups"/*Z "$backups"/../binlog/*.json
+    backdate since 4 "$3"
+    backdate finished 3 "$1/backup.json"
+    # Only the first backup reaches back a whole day.
+    sleep 5
+    test -d "$1"
+    backdate finished 2 "$2/backup.json"
+    timeout 20 sh -c "while test -e $1; do sleep 0.5; done"
+    baton backup verify | grep 'The backup is good'
 }
 
 sql_on_primary() {

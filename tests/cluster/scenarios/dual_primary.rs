@@ -10,7 +10,7 @@ use crate::script::Expect::{APrimary, NewPrimary, PrimaryOn, Prints, Says, Whole
 use crate::script::Step::{self, Baton, Drained, Expect, Hit, Sql, Write};
 use crate::script::Who::{Primary, Replica, Successor};
 
-const ON_BOTH: &[(Tier, Shape)] = &[
+pub(super) const ON_BOTH: &[(Tier, Shape)] = &[
     (Tier::Release, Shape::dual_primary(MARIADB)),
     (Tier::Release, Shape::dual_primary(MYSQL_9)),
 ];

@@ -1,11 +1,12 @@
 //! What a replica needs is gone everywhere else.
 
-use lab::family::both;
+use lab::Fault::PowerOff;
+use lab::family::{Words, both};
 
 use super::healing::LAST_REPAIR;
 use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, release};
-use crate::script::Expect::Prints;
-use crate::script::Step::{self, CleanUp, Expect, Sql, Write};
+use crate::script::Expect::{Prints, Whole};
+use crate::script::Step::{self, CleanUp, Expect, Hit, Shell, Sql, Write};
 use crate::script::Who::{self, Primary, Replica, Sibling};
 
 /// A log that is being sent to somebody cannot be purged: with a new one, and something in it, nobody needs the old.
@@ -17,9 +18,13 @@ const fn purge(who: Who) -> Step {
     Sql(who, both("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY"))
 }
 
+const AWAIT_COPY: Words = both(
+    "touch /tmp/begun && timeout 60 sh -c 'until find /var/lib/mysql/.baton/new -newer /tmp/begun | grep .; do sleep 0.02; done' 2>/dev/null",
+);
+
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "binary-logs-purged",
-    story: "a replica comes back after the others have purged what it needs, and rebuilds itself",
+    story: "a replica comes back after the others have purged what it needs, and rebuilds itself despite two interruptions",
     runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
     bound: 3,
     script: &[
@@ -32,6 +37,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
         purge(Sibling),
         LET_REPLICA_COME,
         CleanUp,
+        Shell(Replica, AWAIT_COPY),
+        Shell(Replica, both("systemctl kill --signal KILL baton-maintenance")),
+        Shell(Replica, AWAIT_COPY),
+        Hit(Replica, PowerOff),
+        Expect(Whole),
         Expect(Prints(
             Replica,
             LAST_REPAIR,

@@ -51,6 +51,7 @@ const ENDLESS_TRANSACTION: Words = Words {
     mariadb: "({ echo 'BEGIN;'; yes 'UPDATE big SET k = k + 1;'; } | mariadb app) >/dev/null 2>&1 &",
     mysql: "({ echo 'BEGIN;'; yes 'UPDATE big SET k = k + 1;'; } | mysql app) >/dev/null 2>&1 &",
 };
+const AWAIT_ROLLBACK: Words = both("timeout 180 mariadb --execute 'LOCK TABLES app.big READ'");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -251,6 +252,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             )),
             Expect(PrimaryOn(Replica)),
             CleanUp,
+            // The rollback takes about twice as long as the transaction did, and locks the table.
+            Shell(Primary, AWAIT_ROLLBACK),
             Sql(Successor, both("DROP TABLE app.big")),
         ],
     },
