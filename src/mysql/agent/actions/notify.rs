@@ -18,6 +18,8 @@ use crate::ocf::{Outcome, log};
 const FULL: Duration = Duration::from_secs(2);
 /// How long a node that may have lost its network delays the virtual IP. Its monitors give the primary more time.
 const ASK_WHILE_CUT_OFF: Duration = Duration::from_millis(500);
+/// How much longer a replica that could not follow, and may hang, delays the virtual IP.
+const LOOK_AGAIN: Duration = Duration::from_secs(2);
 
 pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     if !resource.is_clustered() {
@@ -157,12 +159,17 @@ fn after_promotion(resource: &Resource<'_>) {
 /// A crashed primary's last transactions can arrive after the position report. Self-healing must tell them from those of a
 /// server that somebody starts later.
 fn note_late_transactions(resource: &Resource<'_>) -> Result<()> {
-    let reported = resource.store.record()?.awaits_successor_of;
-    let epoch = resource.cluster.epoch()?;
-    let Some(epoch) = epoch.filter(|epoch| reported > 0 && epoch.number == reported + 1) else {
+    let (record, epoch) = (resource.store.record()?, resource.cluster.epoch()?);
+    let ended = record.awaits_successor_of;
+    // The proof says nothing about what a replica has from an earlier epoch.
+    let took_part = ended > 0 && record.acker.epoch == ended;
+    let Some(epoch) = epoch.filter(|epoch| took_part && epoch.proven && epoch.number == ended + 1) else {
         return Ok(());
     };
-    let received = resource.server.connect()?.observe()?.gtids.received();
+    let Seen::Running(_, Answer::Server(server)) = resource.server.look(LOOK_AGAIN)? else {
+        return Ok(());
+    };
+    let received = server.gtids.received();
     if epoch.position.reaches(&received) {
         return Ok(());
     }
