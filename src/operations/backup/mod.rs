@@ -114,12 +114,13 @@ fn require_settings(context: &ClusterContext) -> Result<BackupSettings> {
 
 fn schedule(settings: &BackupSettings) -> String {
     format!(
-        "A backup is taken daily at {:02}:{:02} ({}), and every node archives the binary logs, in {}. Retention: {} days.",
+        "A backup is taken daily at {:02}:{:02} ({}), and every node archives the binary logs, in {}. Retention: {} day{}.",
         settings.minute_of_day / 60,
         settings.minute_of_day % 60,
         clock::zone(),
         settings.directory.display(),
-        settings.keep_days
+        settings.keep_days,
+        if settings.keep_days == 1 { "" } else { "s" }
     )
 }
 
