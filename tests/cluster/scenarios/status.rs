@@ -152,7 +152,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Sibling, REJECT_REPLICATION),
             Expect(Verdict(&[
                 DEGRADED,
-                "cannot connect to {primary}: error 2003",
+                r#""code":"source-unreachable""#,
+                "cannot connect to {primary}",
+                "error 2003",
                 "--host={primary}",
             ])),
             Shell(Replica, DROP_ACKNOWLEDGEMENTS),
