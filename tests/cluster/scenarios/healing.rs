@@ -115,12 +115,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Primary, CRASH_WITH_LATE_DELIVERY),
             Expect(NewPrimary),
             Cluster("crm_resource --resource db --delete-parameter pre_promote_hook"),
-            Expect(Whole),
+            // On MySQL the former primary is rebuilt too, and the two rebuilds take turns.
             Expect(Prints(
                 Successor,
                 "baton history 2 --repairs",
                 &[both("received transactions from the former primary")],
             )),
+            Expect(Whole),
             EARLY_FALLBACK,
         ],
     },
