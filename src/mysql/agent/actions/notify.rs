@@ -19,7 +19,7 @@ const FULL: Duration = Duration::from_secs(2);
 /// How long a node that may have lost its network delays the virtual IP. Its monitors give the primary more time.
 const ASK_WHILE_CUT_OFF: Duration = Duration::from_millis(500);
 /// How much longer a replica that could not follow, and may hang, delays the virtual IP.
-const LOOK_AGAIN: Duration = Duration::from_secs(2);
+const POSITION_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     if !resource.is_clustered() {
@@ -156,8 +156,8 @@ fn after_promotion(resource: &Resource<'_>) {
     }
 }
 
-/// A crashed primary's last transactions can arrive after the position report. Self-healing must tell them from those of a
-/// server that somebody starts later.
+/// A crashed primary's last transactions can arrive after the position report. Self-healing must distinguish them from
+/// writes on that server after a manual restart.
 fn note_late_transactions(resource: &Resource<'_>) -> Result<()> {
     let (record, epoch) = (resource.store.record()?, resource.cluster.epoch()?);
     let ended = record.awaits_successor_of;
@@ -166,7 +166,7 @@ fn note_late_transactions(resource: &Resource<'_>) -> Result<()> {
     let Some(epoch) = epoch.filter(|epoch| took_part && epoch.proven && epoch.number == ended + 1) else {
         return Ok(());
     };
-    let Seen::Running(_, Answer::Server(server)) = resource.server.look(LOOK_AGAIN)? else {
+    let Seen::Running(_, Answer::Server(server)) = resource.server.look(POSITION_TIMEOUT)? else {
         return Ok(());
     };
     let received = server.gtids.received();
