@@ -14,7 +14,8 @@ use crate::sys::{clock, files};
 
 const FORMAT_DESCRIPTION: u8 = 15;
 const HEARTBEATS: [u8; 2] = [27, 41];
-/// Stop, rotate, previous GTIDs, checkpoint, GTID list and start of encryption. They occur only between transactions.
+/// Stop, rotate, previous GTIDs, checkpoint, GTID list and start of encryption. They are left out, and end no transaction: a MariaDB
+/// server that was rebuilt at the requested position may send a GTID list right after the first GTID.
 const ABOUT_THE_FILE: [u8; 6] = [3, 4, 35, 161, 163, 164];
 /// How often the archive is synced to disk.
 const CHECKPOINT: Duration = Duration::from_secs(2);
@@ -28,7 +29,7 @@ pub(super) struct Writer {
     file: Option<BufWriter<File>>,
     written: u64,
     description: Vec<u8>,
-    /// The transaction that is arriving, and its commit time. It is complete when anything else follows.
+    /// The transaction that is arriving, and its commit time. It is complete when a GTID, a heartbeat or a new file follows.
     arriving: Option<(Position, i64)>,
     may_be_complete: bool,
     /// What the primary had at the start. MySQL also sends heartbeats while it searches its log. None for a replica as the source.
@@ -52,6 +53,9 @@ impl Writer {
     }
 
     pub(super) fn add(&mut self, event: &Event) -> Result<()> {
+        if ABOUT_THE_FILE.contains(&event.kind()) {
+            return Ok(());
+        }
         if event.kind() == FORMAT_DESCRIPTION {
             self.complete_transaction();
             self.description = event.bytes().to_vec();
@@ -61,8 +65,6 @@ impl Writer {
             if self.goal.as_ref().is_some_and(|goal| self.segment.end.reaches(goal)) {
                 self.segment.until = self.segment.until.max(clock::unix_seconds());
             }
-        } else if ABOUT_THE_FILE.contains(&event.kind()) {
-            self.complete_transaction();
         } else if let Some(gtid) = event.gtid() {
             self.complete_transaction();
             if self.written > LARGEST || self.segment.until - self.segment.since > LONGEST_SECONDS {

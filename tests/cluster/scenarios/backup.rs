@@ -4,8 +4,11 @@ use lab::Fault::Kill;
 use lab::family::both;
 
 use super::healing::{CRASH_AND_REJOIN, LAST_REPAIR};
-use super::{DEBIAN_12, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, dual_primary, release, test};
-use crate::script::Expect::{CaughtUp, NewPrimary, Prints, Whole};
+use super::{
+    DEBIAN_12, EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, dual_primary, release,
+    test,
+};
+use crate::script::Expect::{CaughtUp, NewPrimary, PrimaryOn, Prints, Whole};
 use crate::script::Step::{self, Baton, CleanUp, Expect, Hit, Pause, Resume, Shell, Write};
 use crate::script::Who::{Primary, Replica, Successor};
 
@@ -64,6 +67,30 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("min ago, on n"), both("Restorable:"), both("exit status 0")],
             )),
             step!(Successor, "stop_backups"),
+        ],
+    },
+    Scenario {
+        name: "restored-after-failback",
+        story: "a rebuilt node is promoted again before another one has committed anything, and its next transactions are restored",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CleanUp,
+            LATE_FALLBACK,
+            SET_UP,
+            Pause,
+            CRASH_AND_REJOIN[0],
+            CRASH_AND_REJOIN[1],
+            Baton(Primary, "switchover {primary} --yes"),
+            Expect(PrimaryOn(Primary)),
+            EARLY_FALLBACK,
+            Expect(Whole),
+            Resume,
+            Write(1),
+            Pause,
+            step!(Primary, "drop_and_restore; copy_table_back"),
+            Resume,
+            step!(Primary, "stop_backups"),
         ],
     },
     Scenario {
