@@ -19,9 +19,10 @@ const TABLES: Words = both(
     CREATE TABLE flag (id INT PRIMARY KEY, v INT); INSERT INTO flag VALUES (1, 0);
     CREATE VIEW flags AS SELECT * FROM flag",
 );
-/// Ends when the table is dropped.
+/// Writes in bursts: a replica that cannot keep up makes each round of the comparison longer than the last. Ends when the table is dropped.
 const TOGGLE: Words = both(
-    "setsid --fork sh -c 'yes \"UPDATE shop.flag SET v = 1 - v;\" | $(command -v mariadb || command -v mysql)' >/dev/null 2>&1",
+    "setsid --fork sh -c 'yes \"UPDATE shop.flag SET v = 1 - v; DO SLEEP(IF(RAND() < 0.02, 0.1, 0));\" \
+     | $(command -v mariadb || command -v mysql)' >/dev/null 2>&1",
 );
 
 macro_rules! unlogged {
