@@ -26,6 +26,8 @@ esac
 # For the tests of the web site and of a stock fence agent. Debian 12 has neither this theme nor a package for each agent.
 if [[ $LAB_FLAVOUR == trixie ]]; then
     offered+=(wordpress wordpress-theme-twentytwentyfive apache2 libapache2-mod-php lsyncd rsync fence-agents-docker)
+    # For the tests of what a virtual machine comes with, and of the playbook.
+    offered+=(cloud-init ufw apparmor ansible-core)
 fi
 
 make_repository() {
