@@ -13,7 +13,7 @@ make_root() {
     rm -rf "$work" && mkdir -p "$work"
     mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io --skip=cleanup/apt \
         --aptopt='Acquire::Check-Valid-Until "false"' --include=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown,ipmitool \
-        --customize-hook='copy-in vagrant/bare/packages.sh /root' \
+        --customize-hook='copy-in vagrant/bare/packages.sh vagrant/bare/node.sh /root' \
         --customize-hook="LAB_FLAVOUR=$flavour container= chroot \"\$1\" /root/packages.sh >/dev/null" \
         "$flavour" "$work/root"
     rm -f "$work/root/etc/hostname" "$work/root/etc/resolv.conf"

@@ -4,7 +4,7 @@ FROM ${base} AS bare
 
 ARG LAB_FLAVOUR
 ENV container=docker
-COPY bare/packages.sh /opt/baton-lab/bare/
+COPY bare/packages.sh bare/node.sh /opt/baton-lab/bare/
 RUN /opt/baton-lab/bare/packages.sh
 COPY bare/boot.sh /opt/baton-lab/bare/
 
