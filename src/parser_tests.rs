@@ -31,7 +31,9 @@ pub(crate) fn members(count: u8) -> Vec<Member> {
 }
 
 fn written_by_setup(nodes: u8) -> Vec<String> {
-    let conf = CorosyncConf::parse("").with_members(&members(nodes), 3000).unwrap();
+    let conf = CorosyncConf::parse("")
+        .with_members(&members(nodes), 3000, "/log")
+        .unwrap();
     conf.text().lines().map(str::to_owned).collect()
 }
 
@@ -47,7 +49,7 @@ proptest! {
         for (at, comment) in &comments {
             lines.insert(at.index(lines.len()), comment.clone());
         }
-        let changed = CorosyncConf::parse(&lines.join("\n")).with_members(&members(after), 3000).unwrap().text();
+        let changed = CorosyncConf::parse(&lines.join("\n")).with_members(&members(after), 3000, "/log").unwrap().text();
         let (kept, settings): (Vec<&str>, Vec<&str>) = changed.lines().partition(|line| line.trim().starts_with('#'));
         prop_assert_eq!(settings, &written_by_setup(after)[1..]);
         // A comment inside a node's section goes with that node.
@@ -65,7 +67,7 @@ proptest! {
         let mut conf = CorosyncConf::parse(&lines.join("\n"));
         conf.set_token(1000);
         prop_assert!(conf.boot_delay().contains("ExecStartPre"));
-        if let Ok(changed) = conf.with_members(&members(4), 1000) {
+        if let Ok(changed) = conf.with_members(&members(4), 1000, "/log") {
             prop_assert!(changed.text().contains("name: n4"));
         }
     }

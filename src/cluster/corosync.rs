@@ -24,7 +24,7 @@ const TEMPLATE: &str = "# Written by `baton setup`, which maintains the node lis
     totem {\n    version: 2\n    cluster_name: baton\n    transport: knet\n    crypto_cipher: aes256\n    \
     crypto_hash: sha256\n}\n\
     quorum {\n    provider: corosync_votequorum\n}\n\
-    logging {\n    to_syslog: no\n    to_logfile: yes\n    logfile: /var/log/corosync/corosync.log\n    timestamp: hires\n}\n\
+    logging {\n    to_syslog: no\n    to_logfile: yes\n    logfile: LOG\n    timestamp: hires\n}\n\
     nodelist {\n}\n";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,11 +91,11 @@ impl CorosyncConf {
         ids
     }
 
-    /// The configuration of baton's cluster with exactly these members. `token` applies only to a new one.
-    pub(crate) fn with_members(&self, members: &[Member], token: u64) -> Result<CorosyncConf> {
+    /// The configuration of baton's cluster with exactly these members. `token` and `log` apply only to a new one.
+    pub(crate) fn with_members(&self, members: &[Member], token: u64, log: &str) -> Result<CorosyncConf> {
         let mut conf = self.clone();
         if !self.is_own() {
-            conf = CorosyncConf::parse(TEMPLATE);
+            conf = CorosyncConf::parse(&TEMPLATE.replace("LOG", log));
             conf.set_token(token);
         }
         for name in self.node_ids().keys() {
@@ -247,7 +247,9 @@ mod tests {
     use crate::parser_tests::members;
 
     fn with_members(text: &str, count: u8) -> Result<String> {
-        Ok(CorosyncConf::parse(text).with_members(&members(count), 1000)?.text())
+        Ok(CorosyncConf::parse(text)
+            .with_members(&members(count), 1000, "/log")?
+            .text())
     }
 
     #[test]
@@ -278,7 +280,7 @@ mod tests {
     #[test]
     fn only_two_nodes_get_a_short_consensus() {
         let two = CorosyncConf::parse("")
-            .with_members(&members(2), LONG_TOKEN)
+            .with_members(&members(2), LONG_TOKEN, "/log")
             .unwrap()
             .text();
         let three = with_members(&two, 3).unwrap();
@@ -306,7 +308,11 @@ mod tests {
             lines.sort();
             lines
         };
-        let new = |token| CorosyncConf::parse("").with_members(&members(2), token).unwrap();
+        let new = |token| {
+            CorosyncConf::parse("")
+                .with_members(&members(2), token, "/log")
+                .unwrap()
+        };
         let mut without_pings = new(1000);
         without_pings.lines.drain(without_pings.first_link().unwrap());
         for mut conf in [without_pings, new(LONG_TOKEN)] {

@@ -3,10 +3,11 @@
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
-use crate::mysql::admin::tuning::{FILE, Tuning};
+use crate::mysql::admin::tuning::{self, Tuning};
 use crate::output;
 
 pub(crate) fn run(context: &ClusterContext) -> Result<Health> {
+    let file = tuning::file().display().to_string();
     let tuning = Tuning::look(&context.resource, &context.own_name)?;
     if tuning.missing.is_empty() && !tuning.has_old_sync {
         output::say("The option files of this node need no change.");
@@ -14,7 +15,7 @@ pub(crate) fn run(context: &ClusterContext) -> Result<Health> {
     }
     if !tuning.can_write() {
         output::say(&format!(
-            "The server does not read {FILE}. Add this to its option file:"
+            "The server does not read {file}. Add this to its option file:"
         ));
         output::say(&format!("[mysqld]\n{}", tuning.missing.join("\n")));
         return Ok(Health::Degraded);
@@ -27,7 +28,7 @@ pub(crate) fn run(context: &ClusterContext) -> Result<Health> {
         ));
     }
     for line in &tuning.missing {
-        output::say(&format!("{FILE}: added {line}"));
+        output::say(&format!("{file}: added {line}"));
     }
     output::say(&format!("This takes effect with: baton restart {}", context.own_name));
     Ok(Health::Fine)

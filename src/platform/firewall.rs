@@ -18,7 +18,7 @@ pub(crate) const UNIT: &str = "baton-port.service";
 /// The distribution's nftables.service deletes all tables when it loads its own.
 pub(crate) const UNIT_TEXT: &str = "# Written by `baton setup`.\n[Unit]\n\
     Description=Firewall for the database port (baton setup --client)\n\
-    Before=pacemaker.service mariadb.service mysql.service\n\
+    Before=pacemaker.service mariadb.service mysql.service mysqld.service\n\
     After=nftables.service\nPartOf=nftables.service\nReloadPropagatedFrom=nftables.service\n\
     [Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/sbin/nft --file /etc/baton/port.nft\n\
     ExecReload=/usr/sbin/nft --file /etc/baton/port.nft\nExecStop=-/usr/sbin/nft delete table inet baton\n\

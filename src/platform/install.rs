@@ -6,6 +6,7 @@ use std::path::Path;
 
 use sha2::{Digest, Sha256};
 
+use super::distribution::Distribution;
 use super::systemd;
 use crate::error::{Error, Result};
 use crate::sys::files;
@@ -21,7 +22,7 @@ pub(crate) const LINKS: [&str; 4] = [
 ];
 pub(crate) const HANDOVER_FILE: &str = "/usr/lib/systemd/system/baton-handover.service";
 /// The files that belong to this binary: path, mode and text.
-const PROGRAM_FILES: [(&str, u32, &str); 8] = [
+const PROGRAM_FILES: [(&str, u32, &str); 7] = [
     (
         "/usr/lib/systemd/system/baton-maintenance.service",
         0o644,
@@ -57,14 +58,14 @@ const PROGRAM_FILES: [(&str, u32, &str); 8] = [
         0o644,
         include_str!("../../packaging/pacemaker.conf"),
     ),
-    (
-        "/usr/lib/baton/dpkg-hook",
-        0o755,
-        include_str!("../../packaging/dpkg-hook"),
-    ),
 ];
+const DPKG_HOOK: (&str, u32, &str) = (
+    "/usr/lib/baton/dpkg-hook",
+    0o755,
+    include_str!("../../packaging/dpkg-hook"),
+);
 /// The files that an administrator may edit.
-const CONFIGURATION_FILES: [(&str, &str); 2] = [
+const DEBIAN_CONFIGURATION: [(&str, &str); 2] = [
     (
         "/etc/needrestart/conf.d/baton.conf",
         include_str!("../../packaging/needrestart.conf"),
@@ -85,14 +86,15 @@ pub(crate) fn install() -> Result<()> {
             symlink(INSTALLED, link).map_err(|error| Error::file("cannot create", link, error))?;
         }
     }
-    for (path, mode, text) in PROGRAM_FILES {
+    let is_debian = Distribution::of_this_node() == Distribution::Debian;
+    for (path, mode, text) in PROGRAM_FILES.into_iter().chain(is_debian.then_some(DPKG_HOOK)) {
         if files::read(Path::new(path))?.as_deref() != Some(text.as_bytes()) {
             files::install(Path::new(path), text.as_bytes(), mode)?;
             systemd::reload()?;
         }
     }
-    for (path, text) in CONFIGURATION_FILES {
-        if !Path::new(path).exists() {
+    for (path, text) in DEBIAN_CONFIGURATION {
+        if is_debian && !Path::new(path).exists() {
             files::install(Path::new(path), text.as_bytes(), 0o644)?;
         }
     }

@@ -4,100 +4,174 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::mysql::admin::provision::{Family, Product};
+use super::distribution::Distribution;
+use crate::mysql::admin::provision::{Family, Product, Vendor};
 
-pub(crate) const CLUSTER: [&str; 4] = ["corosync", PACEMAKER, "pacemaker-cli-utils", "crmsh"];
+pub(crate) const BATON: &str = "baton";
 pub(crate) const PACEMAKER: &str = "pacemaker";
 pub(crate) const OLDEST_PACEMAKER: [u32; 3] = [2, 1, 2];
 pub(crate) const FIREWALL: &str = "nftables";
 pub(crate) const SBD: &str = "sbd";
-const MARIADB: &str = "mariadb-server";
-const BACKUP: &str = "mariadb-backup";
-const MYSQL: &str = "mysql-server";
-/// What apt is asked about.
-pub(crate) const SERVERS: [&str; 3] = [MARIADB, BACKUP, MYSQL];
+
+struct ServerPackage {
+    name: &'static str,
+    family: Family,
+    vendor: Vendor,
+    /// The package with mariadb-backup.
+    backup: Option<&'static str>,
+}
+
+const fn mariadb(name: &'static str, backup: &'static str) -> ServerPackage {
+    ServerPackage {
+        name,
+        family: Family::MariaDb,
+        vendor: Vendor::Community,
+        backup: Some(backup),
+    }
+}
+
+const fn mysql(name: &'static str, vendor: Vendor) -> ServerPackage {
+    ServerPackage {
+        name,
+        family: Family::MySql,
+        vendor,
+        backup: None,
+    }
+}
+
+/// The vendors use the same names on all distributions.
+static SERVERS: [ServerPackage; 7] = [
+    mariadb("mariadb-server", "mariadb-backup"),
+    // MariaDB's own rpm.
+    mariadb("MariaDB-server", "MariaDB-backup"),
+    mysql("mysql-server", Vendor::Community),
+    // RHEL 10.
+    mysql("mysql8.4-server", Vendor::Community),
+    mysql("mysql-community-server", Vendor::Oracle),
+    mysql("mysql-commercial-server", Vendor::Enterprise),
+    mysql("percona-server-server", Vendor::Percona),
+];
+
+/// The packages that a package manager is asked about.
+pub(super) fn of_interest(distribution: Distribution) -> Vec<&'static str> {
+    let mut names = vec![BATON, FIREWALL, SBD];
+    names.extend(distribution.conventions().cluster_packages);
+    for server in &SERVERS {
+        names.push(server.name);
+        names.extend(server.backup);
+    }
+    names
+}
+
+/// Whether this package is a part of the server itself, such as `mysql-server-core-8.0`, and not a separate plugin.
+pub(crate) fn is_server(package: &str) -> bool {
+    SERVERS.iter().any(|server| package.starts_with(server.name))
+}
+
+/// The numbers in a version, for comparisons.
+pub(super) fn numbers(version: &str) -> Vec<u32> {
+    let parts = version.split(|c: char| !c.is_ascii_digit());
+    parts.filter_map(|number| number.parse().ok()).collect()
+}
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Packages {
+    pub(crate) distribution: Distribution,
+    /// The distribution's package manager is installed.
+    pub(crate) has_manager: bool,
     /// Those that are installed, with their versions.
     pub(crate) installed: BTreeMap<String, String>,
-    /// The versions that apt can install of [`SERVERS`], its own choice first.
+    /// The versions that can be installed, the package manager's own choice first.
     pub(crate) offered: BTreeMap<String, Vec<String>>,
+    /// The repository with the cluster's packages, if it is disabled. `offered` includes them.
+    pub(crate) disabled_repository: Option<String>,
 }
 
 impl Packages {
-    /// `installed`: a package, its state and its version in each line. `policy`: what `apt-cache policy` prints.
-    pub(crate) fn read(installed: &str, policy: &str) -> Packages {
-        let installed = installed.lines().filter_map(|line| line.split_once(" installed "));
-        let mut offered: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        let mut versions = &mut Vec::new();
-        for line in policy.lines() {
-            let words: Vec<&str> = line.trim_start_matches([' ', '*']).split(' ').collect();
-            match words[..] {
-                [name] if !line.starts_with(' ') => {
-                    versions = offered.entry(name.trim_end_matches(':').to_owned()).or_default();
-                }
-                ["Candidate:", version] if version != "(none)" => versions.push(version.to_owned()),
-                // A version with its priority. Where it comes from is below it, and begins with a priority.
-                [version, priority] if priority.parse::<u32>().is_ok() => versions.push(version.to_owned()),
-                _ => {}
-            }
-        }
-        Packages {
-            installed: installed
-                .map(|(name, version)| (name.to_owned(), version.to_owned()))
-                .collect(),
-            offered,
-        }
-    }
-
     pub(crate) fn has(&self, name: &str) -> bool {
         self.installed.contains_key(name)
     }
 
-    /// The version of Pacemaker that is or would be installed, if baton does not support it.
-    pub(crate) fn old_pacemaker(&self) -> Option<&str> {
-        let version = self
-            .installed
-            .get(PACEMAKER)
-            .or_else(|| self.offered.get(PACEMAKER)?.first())?;
-        let numbers = version
-            .split(|c: char| !c.is_ascii_digit())
-            .map_while(|number| number.parse::<u32>().ok());
-        numbers.take(3).lt(OLDEST_PACEMAKER).then_some(version)
+    fn candidate(&self, name: &str) -> Option<&String> {
+        self.offered.get(name)?.first()
     }
 
-    /// The server that apt would install.
-    pub(crate) fn server(&self, family: Family) -> Option<Product> {
-        let name = match family {
-            Family::MariaDb => MARIADB,
-            Family::MySql => MYSQL,
-        };
-        Product::packaged(family, self.offered.get(name)?.first()?)
+    /// The version of Pacemaker that is or would be installed.
+    pub(crate) fn pacemaker(&self) -> Option<&String> {
+        self.installed.get(PACEMAKER).or(self.candidate(PACEMAKER))
     }
 
-    /// What has to be installed, as apt is told it. `family`: of the server; none: this machine only votes.
-    pub(crate) fn missing(&self, family: Option<Family>, has_server: bool) -> Vec<String> {
-        // Whoever has a server may have it from elsewhere.
-        let server: &[&str] = match family {
-            Some(Family::MariaDb) if has_server => &[BACKUP],
-            Some(Family::MariaDb) => &[MARIADB, BACKUP],
-            Some(Family::MySql) if !has_server => &[MYSQL],
-            Some(Family::MySql) | None => &[],
+    /// The same, if baton does not support it.
+    pub(crate) fn old_pacemaker(&self) -> Option<&String> {
+        self.pacemaker()
+            .filter(|version| numbers(version)[..] < OLDEST_PACEMAKER[..])
+    }
+
+    /// The server that would be installed for a cluster that runs `wanted`.
+    pub(crate) fn server(&self, wanted: Product, vendor: Vendor) -> Option<Product> {
+        self.choose(wanted, vendor).map(|(_, product)| product)
+    }
+
+    fn choose(&self, wanted: Product, vendor: Vendor) -> Option<(&'static ServerPackage, Product)> {
+        let mut choices = Vec::new();
+        for package in &SERVERS {
+            if (package.family, package.vendor) == (wanted.family, vendor)
+                && let Some(version) = self.candidate(package.name)
+                && (vendor != Vendor::Community || !self.is_from_vendor(version))
+                && let Some(product) = Product::packaged(package.family, version)
+            {
+                choices.push((package, product));
+            }
+        }
+        choices.into_iter().min_by_key(|(_, it)| !it.can_copy_from(wanted))
+    }
+
+    /// Oracle's apt repository has a `mysql-server` of its own, which installs Oracle's build in the same version.
+    fn is_from_vendor(&self, version: &String) -> bool {
+        let mut of_vendors = SERVERS.iter().filter(|it| it.vendor != Vendor::Community);
+        of_vendors.any(|it| self.candidate(it.name) == Some(version))
+    }
+
+    pub(crate) fn missing_for_cluster(&self) -> Vec<String> {
+        let all = self.distribution.conventions().cluster_packages.into_iter();
+        all.filter(|name| !self.has(name)).map(str::to_owned).collect()
+    }
+
+    /// For a node that has no server.
+    pub(crate) fn new_server(&self, wanted: Product, vendor: Vendor) -> Vec<String> {
+        let Some((package, _)) = self.choose(wanted, vendor) else {
+            return Vec::new();
         };
-        let all = CLUSTER.iter().chain(server).filter(|name| !self.has(name));
-        all.map(|name| match self.installed.get(MARIADB) {
-            Some(version) if *name == BACKUP && self.upgrade().is_none() => format!("{name}={version}"),
-            _ => (*name).to_owned(),
+        let names = [Some(package.name), package.backup];
+        names.into_iter().flatten().map(str::to_owned).collect()
+    }
+
+    /// mariadb-backup for a node that has MariaDB, as the package manager is told it.
+    pub(crate) fn missing_backup(&self) -> Option<String> {
+        let (backup, version) = self.installed_mariadb()?;
+        if self.has(backup) {
+            return None;
+        }
+        Some(match (version, self.distribution) {
+            (Some(version), Distribution::Debian) if self.upgrade().is_none() => format!("{backup}={version}"),
+            (Some(version), Distribution::RedHat) if self.upgrade().is_none() => format!("{backup}-{version}"),
+            _ => backup.to_owned(),
         })
-        .collect()
     }
 
-    /// From which version to which one apt would upgrade MariaDB: the program for backups demands a server of its own version, and
+    /// The backup package that goes with the installed MariaDB, and the server's version unless it came from elsewhere.
+    fn installed_mariadb(&self) -> Option<(&'static str, Option<&String>)> {
+        let mut packages = SERVERS.iter().filter(|it| it.family == Family::MariaDb);
+        let package = packages.find(|it| self.has(it.name)).unwrap_or(&SERVERS[0]);
+        Some((package.backup?, self.installed.get(package.name)))
+    }
+
+    /// From which version to which one MariaDB would be upgraded: the program for backups demands a server of its own version, and
     /// there may be none any more for the one that is installed.
     pub(crate) fn upgrade(&self) -> Option<[String; 2]> {
-        let (server, backups) = (self.installed.get(MARIADB)?, self.offered.get(BACKUP)?);
-        let is_kept = self.has(BACKUP) || backups.contains(server);
+        let (backup, server) = self.installed_mariadb()?;
+        let (server, backups) = (server?, self.offered.get(backup)?);
+        let is_kept = self.has(backup) || backups.contains(server);
         let newest = backups.first().filter(|_| !is_kept)?;
         Some([server.clone(), newest.clone()])
     }
@@ -107,56 +181,66 @@ impl Packages {
 mod tests {
     use super::*;
 
-    /// As Debian 12 says it before a security update is installed.
-    const POLICY: &str = "\
-mariadb-server:
-  Installed: 1:10.11.18-0+deb12u1
-  Candidate: 1:10.11.19-0+deb12u1
-  Version table:
-     1:10.11.19-0+deb12u1 500
-        500 http://deb.debian.org/debian-security bookworm-security/main amd64 Packages
- *** 1:10.11.18-0+deb12u1 500
-        500 http://deb.debian.org/debian bookworm/main amd64 Packages
-        100 /var/lib/dpkg/status
-mariadb-backup:
-  Installed: (none)
-  Candidate: 1:10.11.19-0+deb12u1
-  Version table:
-     1:10.11.19-0+deb12u1 500
-        500 http://deb.debian.org/debian-security bookworm-security/main amd64 Packages
-     1:10.11.18-0+deb12u1 500
-        500 http://deb.debian.org/debian bookworm/main amd64 Packages
-";
-
-    #[test]
-    fn a_backup_program_comes_in_the_version_of_the_server() {
-        let with = |version: &str| {
-            Packages::read(
-                &format!("mariadb-server installed {version}\ncrmsh unpacked 4\n"),
-                POLICY,
-            )
-        };
-        let (fits, old) = (with("1:10.11.18-0+deb12u1"), with("1:10.11.6-0+deb12u1"));
-        let backup = |packages: &Packages| packages.missing(Some(Family::MariaDb), true).pop().unwrap();
-        assert_eq!(
-            (backup(&fits).as_str(), fits.upgrade()),
-            ("mariadb-backup=1:10.11.18-0+deb12u1", None)
-        );
-        assert_eq!(backup(&old), "mariadb-backup");
-        let versions = ["1:10.11.6-0+deb12u1", "1:10.11.19-0+deb12u1"].map(str::to_owned);
-        assert_eq!(old.upgrade(), Some(versions));
-        assert!(!fits.has("crmsh"), "its installation was interrupted");
+    impl Packages {
+        /// Each package is `NAME VERSION`, and those that are offered may be repeated.
+        pub(crate) fn example(distribution: Distribution, installed: &[&str], offered: &[&str]) -> Packages {
+            let mut packages = Packages {
+                distribution,
+                has_manager: true,
+                ..Packages::default()
+            };
+            for (name, version) in installed.iter().filter_map(|it| it.split_once(' ')) {
+                packages.installed.insert(name.to_owned(), version.to_owned());
+            }
+            for (name, version) in offered.iter().filter_map(|it| it.split_once(' ')) {
+                let versions = packages.offered.entry(name.to_owned()).or_default();
+                versions.push(version.to_owned());
+            }
+            packages
+        }
     }
 
     #[test]
-    fn a_machine_without_a_server_gets_what_apt_prefers() {
-        let bare = Packages::read("", POLICY);
-        assert_eq!(bare.server(Family::MariaDb).unwrap().to_string(), "MariaDB 10.11.19");
-        assert_eq!(bare.server(Family::MySql), None);
-        assert_eq!(
-            bare.missing(Some(Family::MariaDb), false)[4..],
-            ["mariadb-server", "mariadb-backup"]
-        );
-        assert_eq!(bare.missing(None, false), CLUSTER);
+    fn a_backup_program_comes_in_the_version_of_the_server() {
+        let offered = ["mariadb-backup 1:10.11.19-1", "mariadb-backup 1:10.11.18-1"];
+        let with = |distribution, server| Packages::example(distribution, &[server], &offered);
+        let fits = with(Distribution::Debian, "mariadb-server 1:10.11.18-1");
+        assert_eq!(fits.missing_backup().unwrap(), "mariadb-backup=1:10.11.18-1");
+        assert_eq!(fits.upgrade(), None);
+        let rpm = with(Distribution::RedHat, "mariadb-server 1:10.11.18-1");
+        assert_eq!(rpm.missing_backup().unwrap(), "mariadb-backup-1:10.11.18-1");
+        let old = with(Distribution::Debian, "mariadb-server 1:10.11.6-1");
+        assert_eq!(old.missing_backup().unwrap(), "mariadb-backup");
+        assert_eq!(old.upgrade().unwrap(), ["1:10.11.6-1", "1:10.11.19-1"]);
+        let upstream = with(Distribution::RedHat, "MariaDB-server 11.4.5-1.el9");
+        assert_eq!(upstream.missing_backup().unwrap(), "MariaDB-backup-11.4.5-1.el9");
+    }
+
+    #[test]
+    fn a_new_server_is_from_the_same_vendor_and_series() {
+        let chosen = |offered: &[&str], vendor| {
+            let packages = Packages::example(Distribution::Debian, &[], offered);
+            packages.new_server(Product::identify("8.4.2").unwrap(), vendor)
+        };
+        let all = [
+            "mysql-server 8.0.45-1",
+            "mysql8.4-server 8.4.6-2",
+            "percona-server-server 8.4.3-3",
+        ];
+        assert_eq!(chosen(&all, Vendor::Community), ["mysql8.4-server"]);
+        assert_eq!(chosen(&all, Vendor::Percona), ["percona-server-server"]);
+        assert_eq!(chosen(&all, Vendor::Oracle), [""; 0]);
+        let oracle = [
+            "mysql-server 8.4.3-1ubuntu24.04",
+            "mysql-community-server 8.4.3-1ubuntu24.04",
+        ];
+        assert_eq!(chosen(&oracle, Vendor::Oracle), ["mysql-community-server"]);
+        assert_eq!(chosen(&oracle, Vendor::Community), [""; 0]);
+    }
+
+    #[test]
+    fn a_plugin_is_not_the_server_whatever_its_name() {
+        assert!(is_server("mysql-server-core-8.0") && is_server("percona-server-server"));
+        assert!(!is_server("percona-server-rocksdb") && !is_server("mariadb-plugin-gssapi-server"));
     }
 }

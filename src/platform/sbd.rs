@@ -9,7 +9,6 @@ use crate::sys::process;
 pub(crate) const UNIT: &str = "sbd.service";
 /// Two nodes that lose contact would both keep quorum.
 pub(crate) const MIN_NODES: usize = 3;
-pub(crate) const SETTINGS_FILE: &str = "/etc/default/sbd";
 /// A drop-in that reloads a manually loaded softdog after a reboot.
 pub(crate) const LOAD_SOFTDOG: &str =
     "# Written by `baton setup`.\n[Service]\nExecStartPre=-/bin/sh -c 'test -e /dev/watchdog || modprobe softdog'\n";

@@ -2,6 +2,7 @@
 
 use std::io::IsTerminal;
 use std::net::IpAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use super::apply::executor::Executor;
@@ -17,7 +18,7 @@ use super::plan::layout::Layout;
 use super::plan::settings::Tls;
 use super::plan::step::Plan;
 use super::plan::step::names;
-use super::plan::warnings::{repointing, warnings};
+use super::plan::warnings::{repointing, unpackaged, warnings};
 use super::plan::{access, source};
 use super::prompts;
 use super::secrets::{self, Authority};
@@ -33,7 +34,7 @@ use crate::health::problems::Problem;
 use crate::health::{self, Health, summary};
 use crate::mysql::admin::provision::AdminLogin;
 use crate::output::{self, Colour, Ticker};
-use crate::platform::deb::Package;
+use crate::platform::package_manager::BatonPackage;
 use crate::sys::deadline::Deadline;
 use crate::sys::parallel::at_once;
 use crate::sys::{clock, random};
@@ -137,13 +138,14 @@ fn build(
             return Ok(refuse(&problems));
         }
         if !lacks_fencing(&spec) {
-            let files = shared_files(&session, &layout, login.clone())?;
+            let files = shared_files(&session, &layout, login.clone(), &options.directory)?;
             let plan = plan(&layout, &local, &files, options, drill);
             let is_current = || {
                 let now = gather_facts(&session, &spec, login.as_ref())?;
                 Ok(is_unchanged(&facts, &now) && specify(&session.names)?.mode.primary() == spec.mode.primary())
             };
-            return confirm_and_apply(&session, &layout, &plan, options, is_current);
+            let notes = [warnings(&layout), unpackaged(&layout, &files)].concat();
+            return confirm_and_apply(&session, &layout, &plan, &notes, options, is_current);
         }
         prompts::explain_fencing(&spec);
         if !is_interactive {
@@ -232,7 +234,12 @@ fn refuse(problems: &[Problem]) -> Health {
     Health::Degraded
 }
 
-fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin>) -> Result<SharedFiles> {
+fn shared_files(
+    session: &Session,
+    layout: &Layout<'_>,
+    login: Option<AdminLogin>,
+    directory: &Path,
+) -> Result<SharedFiles> {
     let (spec, mut files) = (
         layout.spec,
         SharedFiles {
@@ -254,7 +261,8 @@ fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin
             .push((token.path.clone(), format!("{}\n", token.text).into_bytes()));
     }
     if !spec.mode.is_adoption() {
-        let conf = node::corosync_conf()?.with_members(&layout.members, spec.timing.timeouts().token)?;
+        let log = layout.server.distribution.conventions().corosync_log;
+        let conf = node::corosync_conf()?.with_members(&layout.members, spec.timing.timeouts().token, log)?;
         // Corosync needs a key of 1024 bits.
         files.corosync = Some((conf, secrets::existing_or(corosync::KEY_FILE, random::hex::<128>)?));
     }
@@ -273,7 +281,7 @@ fn shared_files(session: &Session, layout: &Layout<'_>, login: Option<AdminLogin
         }
     }
     if layout.nodes.iter().any(|node| !node.packages.has("baton")) {
-        files.package = Package::installed()?;
+        files.package = BatonPackage::installed(directory)?;
     }
     if !layout.recipients.is_empty() {
         let collect = Task::ServerFiles(Box::new(layout.server.clone()));
@@ -311,6 +319,7 @@ fn confirm_and_apply(
     session: &Session,
     layout: &Layout<'_>,
     plan: &Plan,
+    notes: &[String],
     options: &CommonOptions,
     is_current: impl FnOnce() -> Result<bool>,
 ) -> Result<Health> {
@@ -321,7 +330,7 @@ fn confirm_and_apply(
         devices: &spec.devices,
         assume_yes,
     };
-    executor.print_plan(&warnings(layout));
+    executor.print_plan(notes);
     if options.dry_run {
         executor.print_commands();
         return Ok(Health::Fine);

@@ -9,19 +9,19 @@ use super::plan::change::Change;
 use super::plan::step::{Action, Phase, Step};
 use super::secrets::Authority;
 use super::session::Session;
-use super::spec::CA_FILE;
 use super::spec::DUAL_PRIMARY_FILE;
 use super::vips::Vips;
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
-use crate::mysql::admin::provision::CERTIFICATE;
+use crate::platform::distribution::{Distribution, is_cluster_ca};
 
 pub(crate) fn apply_config(context: &mut ClusterContext, paths: &[PathBuf], yes: bool) -> Result<Health> {
+    let certificate = Path::new(Distribution::of_this_node().conventions().certificate);
     let mut files = Vec::new();
     for path in paths {
-        if path.ends_with("zz-baton.cnf") || path.ends_with(DUAL_PRIMARY_FILE) || path == Path::new(CERTIFICATE) {
+        if path.ends_with("zz-baton.cnf") || path.ends_with(DUAL_PRIMARY_FILE) || path == certificate {
             return Err(Error::State(format!(
                 "{} differs between the nodes: edit it on each node, then run `baton restart`",
                 path.display()
@@ -80,7 +80,7 @@ pub(crate) fn renew_certificates(context: &mut ClusterContext, yes: bool) -> Res
         .resource
         .parameters
         .get("replication_ssl_ca")
-        .is_none_or(|file| file != CA_FILE)
+        .is_none_or(|file| !is_cluster_ca(file))
     {
         let message = "this cluster does not use certificates from `baton setup`: see docs/security.md";
         return Err(Error::State(message.to_owned()));
@@ -91,7 +91,11 @@ pub(crate) fn renew_certificates(context: &mut ClusterContext, yes: bool) -> Res
     for node in &nodes {
         let mut addresses = names::lookup(node);
         addresses.extend(Vips::of(context).ips());
-        let mut own = Change::certificates(&authority.certificate()?, &authority.issue(node, &addresses)?);
+        let mut own = Change::certificates(
+            Distribution::of_this_node(),
+            &authority.certificate()?,
+            &authority.issue(node, &addresses)?,
+        );
         own.push(Change::ReloadCertificate(context.resource.parameters.clone()));
         changes.push((node.clone(), own));
     }

@@ -109,6 +109,9 @@ pub(super) struct CommonOptions {
     pub(super) dry_run: bool,
     #[command(flatten)]
     pub(super) consent: Consent,
+    /// Where the command was typed.
+    #[arg(skip = std::env::current_dir().unwrap_or_default())]
+    pub(super) directory: PathBuf,
 }
 
 impl SetupOptions {

@@ -61,7 +61,7 @@ pub(crate) fn remove_node(context: &mut ClusterContext, node: &str, yes: bool) -
         notes.push(format!(
             "The data of {node} is incomplete, so its database service stays blocked. After restoring the data, delete {} \
              there, and run `systemctl daemon-reload`.",
-            systemd::placeholder::file(removal.product.unit())
+            systemd::placeholder::file(removal.packaging.unit())
         ));
     }
     let done = format!("{node} was removed. Remaining nodes: {}.", remaining.join(", "));
@@ -197,7 +197,7 @@ fn removal<'a>(context: &'a ClusterContext, facts: &'a [NodeFacts]) -> Result<Re
         local: &context.own_name,
         resource: &context.resource.id,
         conf: corosync_conf()?,
-        product: server.product,
+        packaging: server.packaging(),
         port: server.port,
         database_nodes,
         facts,

@@ -14,7 +14,7 @@ use crate::alerts::config::AlertConfig;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
 use crate::cluster::topology::Topology;
-pub(crate) use crate::mysql::admin::provision::{ADMIN_PASSWORD_FILE, CA_FILE};
+pub(crate) use crate::mysql::admin::provision::ADMIN_PASSWORD_FILE;
 
 pub(crate) const PASSWORD_FILE: &str = "/etc/baton/replication.password";
 /// Not `replica`: a server may have that user already, with a more specific host or a password that others depend on.

@@ -4,8 +4,8 @@ use super::finding::Finding;
 use crate::cluster::configuration::Resource;
 use crate::code::Code;
 use crate::mysql::admin::inspect::Examination;
-use crate::mysql::admin::provision::CA_FILE;
 use crate::ocf::env::is_true;
+use crate::platform::distribution::{Distribution, is_cluster_ca};
 
 const DAY: i64 = 24 * 60 * 60;
 const WARNING_DAYS: i64 = 60;
@@ -16,11 +16,14 @@ pub(super) fn unverified(resource: &Resource) -> Option<Finding> {
     if !is_true(get("replication_ssl")?) || verifies_host_name(resource) || get("replication_ssl_ca").is_some() {
         return None;
     }
-    let text = "replication is encrypted, but replicas do not verify the primary's TLS certificate. Unless one private CA has \
+    let ca = format!("{}/ca.pem", Distribution::of_this_node().conventions().config_directory);
+    let text = format!(
+        "replication is encrypted, but replicas do not verify the primary's TLS certificate. Unless one private CA has \
                 signed the certificates of all servers, issue new ones as in docs/security.md. Copy the CA's certificate to \
-                /etc/mysql/ca.pem on every node, then:";
+                {ca} on every node, then:"
+    );
     Some(Finding::degraded(Code::CertificateUnverified, text).next(format!(
-        "crm_resource --resource {} --set-parameter replication_ssl_ca --parameter-value /etc/mysql/ca.pem && baton restart",
+        "crm_resource --resource {} --set-parameter replication_ssl_ca --parameter-value {ca} && baton restart",
         resource.id
     )))
 }
@@ -45,7 +48,7 @@ pub(super) fn check(resource: &Resource, server: &Examination) -> Option<Finding
         expiry.date
     );
     let ca = resource.parameters.get("replication_ssl_ca");
-    let finding = if ca.is_some_and(|ca| ca == CA_FILE) {
+    let finding = if ca.is_some_and(|ca| is_cluster_ca(ca)) {
         Finding::degraded(Code::CertificateExpiry, text).next("baton renew-certificates")
     } else if let Some(ca) = ca.filter(|_| !verifies_host_name(resource)) {
         let text =
@@ -61,6 +64,8 @@ pub(super) fn check(resource: &Resource, server: &Examination) -> Option<Finding
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
     use crate::mysql::admin::inspect::Expiry;
 
     fn finding(ca: &str, seconds_left: i64) -> Option<(String, String)> {

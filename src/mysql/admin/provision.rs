@@ -3,6 +3,7 @@
 mod accounts;
 mod certificate;
 mod discovery;
+mod packaging;
 mod replication;
 mod survey;
 
@@ -19,10 +20,11 @@ use crate::mysql::agent::host::store;
 pub(crate) use crate::mysql::config::configured::Configured;
 use crate::mysql::config::{self, Config};
 use crate::mysql::dialect;
-pub(crate) use crate::mysql::dialect::{CERTIFICATE, Family, Product};
+pub(crate) use crate::mysql::dialect::{Family, Product, Vendor};
 use crate::mysql::reseed::{files, give};
 use crate::mysql::server::{connect, daemon};
 use crate::mysql::state::{Liveness, Thread};
+use crate::platform::distribution::Distribution;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::free_space;
@@ -31,11 +33,10 @@ pub(crate) use accounts::{
 };
 pub(crate) use certificate::OwnCertificate;
 pub(crate) use discovery::{discover, running_server};
+pub(crate) use packaging::Packaging;
 pub(crate) use replication::{Restored, SavedReplication};
 pub(crate) use survey::ServerSettings;
 
-/// Under /etc/mysql, where AppArmor lets the server read.
-pub(crate) const CA_FILE: &str = "/etc/mysql/baton/ca.pem";
 pub(crate) const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";
 const ASK: Duration = Duration::from_secs(10);
 /// The directories of a server without data. Some packages also create an empty `test`.
@@ -49,6 +50,8 @@ pub(crate) type Parameters = BTreeMap<String, String>;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Installed {
     pub(crate) product: Product,
+    pub(crate) vendor: Vendor,
+    pub(crate) distribution: Distribution,
     pub(crate) parameters: Parameters,
     pub(crate) datadir: String,
     pub(crate) port: u16,
@@ -74,6 +77,15 @@ pub(crate) struct Installed {
     pub(crate) is_whole: bool,
     /// None: it could not be asked.
     pub(crate) settings: Option<ServerSettings>,
+}
+
+impl Installed {
+    pub(crate) fn packaging(&self) -> Packaging {
+        Packaging {
+            distribution: self.distribution,
+            family: self.product.family,
+        }
+    }
 }
 
 /// The disk space for a copy of the data, in bytes.
@@ -107,7 +119,7 @@ pub(crate) fn look_at_standalone(login: Option<&AdminLogin>) -> Result<Option<In
     let Some(mut server) = look(&parameters, &config)? else {
         return Ok(None);
     };
-    server.late_options = discovery::late_options(&config, server.product)?;
+    server.late_options = discovery::late_options(&config, &server)?;
     server.command_line_only = discovery::command_line_only(&config)?;
     if let Some(Err(error)) = refusal {
         (server.refusal, server.settings) = (Some(error.to_string()), None);
@@ -134,8 +146,11 @@ fn look(parameters: &Parameters, config: &Config) -> Result<Option<Installed>> {
         Liveness::Running(process) => Some(process),
         Liveness::Absent => None,
     };
+    let version = daemon::version(&binary, Deadline::after(ASK))?;
     let mut server = Installed {
-        product: daemon::product(&binary, Deadline::after(ASK))?,
+        product: Product::identify(&version)?,
+        vendor: Vendor::identify(&version),
+        distribution: Distribution::of_this_node(),
         parameters: parameters.clone(),
         datadir: config.datadir.display().to_string(),
         port: config.replication.port,
@@ -258,6 +273,8 @@ mod tests {
         pub(crate) fn example(product: Product, datadir: &str) -> Installed {
             Installed {
                 product,
+                vendor: Vendor::Community,
+                distribution: Distribution::Debian,
                 parameters: [].into(),
                 port: 3306,
                 options: Configured::default(),

@@ -2,30 +2,34 @@
 
 use std::fs::Permissions;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::provision::Packaging;
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
-use crate::mysql::config::configured::STANDARD_FILES;
 use crate::mysql::config::{self, Config};
-use crate::mysql::dialect::Product;
-pub(crate) use crate::mysql::dialect::tuning::FILE;
 use crate::mysql::dialect::tuning::{is_set, syncs_relay_log};
 use crate::mysql::server::{connect, daemon};
+use crate::platform::distribution::Distribution;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
 const ASK: Duration = Duration::from_secs(5);
 const HEADER: &str = "# Written by baton. Settings in the server's other option files override these.\n[mysqld]\n";
 
+/// Where the defaults go on this node.
+pub(crate) fn file() -> PathBuf {
+    Path::new(Distribution::of_this_node().conventions().defaults_directory).join("00-baton-defaults.cnf")
+}
+
 /// What this node's option files lack.
 pub(crate) struct Tuning {
     config: Config,
-    product: Product,
+    packaging: Packaging,
     /// `name = value` for each default that no option file sets.
     pub(crate) missing: Vec<String>,
-    /// The file from an earlier `baton setup` has `sync_relay_log = 1`. Once [`FILE`] exists, that line is the administrator's.
+    /// The file from an earlier `baton setup` has `sync_relay_log = 1`. Once [`file`] exists, that line is the administrator's.
     pub(crate) has_old_sync: bool,
 }
 
@@ -37,11 +41,14 @@ impl Tuning {
         let product = daemon::product(&daemon::binary(&config)?, Deadline::after(ASK))?;
         let mut tuning = Tuning {
             config,
-            product,
+            packaging: Packaging {
+                distribution: Distribution::of_this_node(),
+                family: product.family,
+            },
             missing: Vec::new(),
             has_old_sync: false,
         };
-        if tuning.can_write() && Path::new(FILE).exists() {
+        if tuning.can_write() && file().exists() {
             return Ok(tuning);
         }
         let configured = daemon::configured_options(&tuning.config, Deadline::after(ASK))?;
@@ -50,41 +57,42 @@ impl Tuning {
                 tuning.missing.push(format!("{name} = {value}"));
             }
         }
-        tuning.has_old_sync = tuning.can_write() && text_of(product.settings_file())?.lines().any(syncs_relay_log);
+        tuning.has_old_sync = tuning.can_write() && text_of(&tuning.settings_file())?.lines().any(syncs_relay_log);
         Ok(tuning)
     }
 
-    /// Whether the server would read [`FILE`].
+    /// Whether the server would read [`file`].
     pub(crate) fn can_write(&self) -> bool {
-        let is_standard = |file: &Path| STANDARD_FILES.iter().any(|standard| file == Path::new(standard));
-        self.config.config.as_deref().is_none_or(is_standard) && Path::new(FILE).parent().is_some_and(Path::is_dir)
+        let standard_files = self.packaging.conventions().main_option_files;
+        let is_standard = |file: &Path| standard_files.iter().any(|standard| file == Path::new(standard));
+        self.config.config.as_deref().is_none_or(is_standard) && file().parent().is_some_and(Path::is_dir)
     }
 
-    pub(crate) fn settings_file(&self) -> &'static Path {
-        self.product.settings_file()
+    pub(crate) fn settings_file(&self) -> PathBuf {
+        self.packaging.settings_file()
     }
 
-    /// Takes effect when the server starts next. [`FILE`] comes last, so an interrupted call is repeated in full.
+    /// Takes effect when the server starts next. [`file`] comes last, so an interrupted call is repeated in full.
     pub(crate) fn write(&self) -> Result<()> {
-        if !self.can_write() || Path::new(FILE).exists() {
+        if !self.can_write() || file().exists() {
             return Ok(());
         }
         if self.has_old_sync {
-            remove_old_sync(self.settings_file())?;
+            remove_old_sync(&self.settings_file())?;
         }
         let mut text = HEADER.to_owned();
         for line in &self.missing {
             text.push_str(line);
             text.push('\n');
         }
-        files::replace(Path::new(FILE), text.as_bytes())?;
-        std::fs::set_permissions(FILE, Permissions::from_mode(0o644))
-            .map_err(|error| Error::file("cannot set the mode of", FILE, error))
+        files::replace(&file(), text.as_bytes())?;
+        std::fs::set_permissions(file(), Permissions::from_mode(0o644))
+            .map_err(|error| Error::file("cannot set the mode of", file(), error))
     }
 
-    /// Whether the server was started before [`FILE`] was written; false if it does not answer.
+    /// Whether the server was started before [`file`] was written; false if it does not answer.
     pub(crate) fn needs_restart(&self) -> bool {
-        let age = || std::fs::metadata(FILE).ok()?.modified().ok()?.elapsed().ok();
+        let age = || std::fs::metadata(file()).ok()?.modified().ok()?.elapsed().ok();
         let uptime = || {
             let mut connection = connect::local_connection(&self.config, ASK).ok()?;
             connection

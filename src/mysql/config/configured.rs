@@ -2,9 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The option files that include the directories of baton's settings.
-pub(crate) const STANDARD_FILES: [&str; 2] = ["/etc/mysql/my.cnf", "/etc/mysql/mariadb.cnf"];
-
 /// Names and values, in the order in which they are read. The values may be passwords.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Configured(Vec<(String, String)>);

@@ -20,6 +20,7 @@ pub(crate) mod table;
 pub(crate) mod tuning;
 pub(crate) mod two_way;
 pub(crate) mod variables;
+mod vendor;
 
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +31,7 @@ use super::state::Server;
 use crate::error::{Error, Result};
 use mariadb::MariaDb;
 use mysql::MySql;
-pub(crate) use settings::CERTIFICATE;
+pub(crate) use vendor::Vendor;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Version(pub(crate) u32, pub(crate) u32, pub(crate) u32);

@@ -1,12 +1,8 @@
 //! What a server needs before it can join a cluster: its settings, and baton's accounts.
 
-use std::path::Path;
-
 use super::{Family, Product, Version};
 use crate::mysql::connection::quote;
 
-/// A node's certificate from the cluster's CA, with its key.
-pub(crate) const CERTIFICATE: &str = "/etc/mysql/baton/server.pem";
 /// From here on, MariaDB enables TLS without being given a certificate.
 const OWN_CERTIFICATE: Version = Version(11, 4, 1);
 /// From here on, MySQL clones between different patch releases.
@@ -42,22 +38,6 @@ const MYSQL: [Setting; 9] = [
 ];
 
 impl Product {
-    /// The file for settings that are read after those of Debian's packages.
-    pub(crate) fn settings_file(self) -> &'static Path {
-        Path::new(match self.family {
-            Family::MariaDb => "/etc/mysql/mariadb.conf.d/zz-baton.cnf",
-            Family::MySql => "/etc/mysql/mysql.conf.d/zz-baton.cnf",
-        })
-    }
-
-    /// The unit with which Debian starts the server.
-    pub(crate) fn unit(self) -> &'static str {
-        match self.family {
-            Family::MariaDb => "mariadb.service",
-            Family::MySql => "mysql.service",
-        }
-    }
-
     /// The command-line client.
     pub(crate) fn client(self) -> &'static str {
         match self.family {

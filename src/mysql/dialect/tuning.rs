@@ -2,9 +2,6 @@
 
 use super::{Family, Product, Version};
 
-/// Debian reads this directory before the server's own.
-pub(crate) const FILE: &str = "/etc/mysql/conf.d/00-baton-defaults.cnf";
-
 /// From here on, MySQL's applier runs transactions of one schema in parallel by default.
 const LOGICAL_CLOCK: Version = Version(8, 0, 27);
 /// From here on, MySQL always finds independent transactions by the rows they write.

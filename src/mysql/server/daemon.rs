@@ -98,11 +98,13 @@ fn is_executable(path: &Path) -> bool {
 
 /// Asks the program what it is and refuses what baton does not support.
 pub(crate) fn product(binary: &Path, deadline: Deadline) -> Result<Product> {
+    Product::identify(&version(binary, deadline)?)
+}
+
+pub(crate) fn version(binary: &Path, deadline: Deadline) -> Result<String> {
     // MySQL reads what was persisted in its data directory even for this, and here it is root.
-    let output = Command::new(binary.display().to_string())
-        .args(["--version", "--datadir=/"])
-        .output(deadline)?;
-    Product::identify(&output)
+    let command = Command::new(binary.display().to_string()).args(["--version", "--datadir=/"]);
+    command.output(deadline)
 }
 
 /// The account that the server runs under.

@@ -21,7 +21,7 @@ pub(super) fn shorten() -> Result<()> {
     }
     let missing = || {
         Error::State(format!(
-            "there is no user {PACEMAKER_USER}: apt-get reinstall pacemaker"
+            "there is no user {PACEMAKER_USER}: reinstall the package pacemaker"
         ))
     };
     let account = passwd::account(PACEMAKER_USER)?.ok_or_else(missing)?;

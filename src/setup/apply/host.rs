@@ -17,7 +17,7 @@ use crate::mysql::admin::tuning::Tuning;
 use crate::mysql::dual_primary::record;
 use crate::operations::{peer, standby};
 use crate::platform::systemd::{self, Verb};
-use crate::platform::{apt, firewall, install, interfaces, sbd};
+use crate::platform::{dnf, firewall, install, interfaces, package_manager, sbd};
 use crate::setup::facts::node::{corosync_conf, has_complete_data};
 use crate::setup::plan::change::{CIB_DIRECTORY, Change, READ_ONLY};
 use crate::setup::plan::resources;
@@ -33,7 +33,8 @@ pub(super) fn apply(change: &Change) -> Result<()> {
     match change {
         Change::InstallBaton => install::install(),
         Change::InstallBatonPackage(package) => package.install(),
-        Change::InstallPackages(packages) => apt::install(packages),
+        Change::EnableRepository(id) => dnf::enable_repository(id),
+        Change::InstallPackages(distribution, packages) => package_manager::install(*distribution, packages),
         Change::WriteFile(file) => written::write(file).and_then(|()| reload(&file.path)),
         Change::CopyFile(file) => written::copy(file).and_then(|()| reload(&file.path)),
         Change::CreateDirectories(directories) => directories.iter().try_for_each(written::create_directory),

@@ -84,7 +84,7 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
             Vec::from_iter(SavedReplication::read(parameters)?.map(Change::RestoreReplication))
         }
         Change::StageCorosyncConf(_) => vec![restore(Path::new(corosync::FILE))?],
-        Change::Tune => vec![restore(Path::new(tuning::FILE))?],
+        Change::Tune => vec![restore(&tuning::file())?],
         Change::Units(verb, units) => {
             let changed = units.iter().rev().filter(|unit| verb.would_change(unit));
             changed.map(|unit| Change::units(verb.opposite(), &[unit])).collect()
@@ -104,7 +104,7 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
             .collect(),
         Change::StopClone(id) => vec![Change::RestoreClone(id.clone())],
         Change::ReplaceClone(id, _) => vec![Change::StopClone(id.clone())],
-        // Packages, directories and lines in /etc/hosts stay. The other changes only check something, or come after the commit.
+        // Packages, repositories, directories and lines in /etc/hosts stay. The other changes only check something, or come after the commit.
         _ => Vec::new(),
     })
 }

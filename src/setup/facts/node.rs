@@ -18,7 +18,7 @@ use crate::platform::firewall::{self, Clients};
 use crate::platform::network_config::{self, AT_BOOT, BY_KEEPALIVED, Place};
 use crate::platform::packages::Packages;
 use crate::platform::sbd::{self, Watchdog};
-use crate::platform::{apt, install, interfaces, systemd};
+use crate::platform::{install, interfaces, package_manager, systemd};
 use crate::setup::names::lookup;
 use crate::setup::spec::ban_id;
 use crate::sys::{clock, files, process};
@@ -114,7 +114,7 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     let lookup = |name: &String| lookup(name).first().copied();
     let mut facts = NodeFacts {
         memory_bytes: memory_bytes().unwrap_or(u64::MAX),
-        packages: apt::query(),
+        packages: package_manager::query(),
         has_same_baton: install::is_installed()?,
         watchdog: sbd::watchdog(),
         foreign_cluster: corosync_conf()?.foreign_cluster().map(str::to_owned),
@@ -145,7 +145,7 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     }
     gather_addresses(query, &mut facts)?;
     if let Some(server) = &facts.server {
-        facts.dependents = systemd::active_dependents(server.product.unit())?;
+        facts.dependents = systemd::active_dependents(server.packaging().unit())?;
         facts.unit_commands = systemd::custom_commands()?;
     }
     let rules = files::read(Path::new(firewall::RULES))?;

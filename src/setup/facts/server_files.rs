@@ -10,14 +10,12 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Result};
-use crate::mysql::admin::provision::{self, CERTIFICATE, Installed};
-use crate::platform::apt;
-use crate::setup::spec::{CA_FILE, SERVER_USER};
+use crate::mysql::admin::provision::{self, Installed};
+use crate::platform::distribution::is_server_configuration;
+use crate::platform::{package_manager, packages};
+use crate::setup::spec::SERVER_USER;
 use crate::sys::{files, passwd};
 
-pub(crate) const CONFIG_DIRECTORY: &str = "/etc/mysql";
-/// Every node has its own bundle of public CAs there.
-const SYSTEM_CERTIFICATES: &str = "/etc/ssl/certs/ca-certificates.crt";
 /// Parts of the names of options that refer to a file which the server only reads.
 const INPUT_WORDS: [&str; 7] = ["ssl", "key", "cert", "password", "init_file", "stopword", "dictionary"];
 /// MySQL's manifest, and the configuration of the components that it lists.
@@ -91,16 +89,14 @@ impl Owner {
 
 impl File {
     /// Reads the file, or the one that it links to. The server's user can write to some of these places, and must not make root
-    /// distribute a file that this user cannot read. So a file that is secret from the server must be `/etc/mysql`'s own.
+    /// distribute a file that this user cannot read. So a file that is secret from the server must be in the server's configuration directory.
     pub(crate) fn read(path: &Path) -> Result<File> {
         let failed = |error| Error::file("cannot read", path, error);
         let real = path.canonicalize().map_err(failed)?;
         let file = files::open_regular(&real).map_err(failed)?;
         let metadata = file.metadata().map_err(failed)?;
         let (owner, mode, shown) = (Owner::of(&metadata)?, metadata.mode() & 0o777, path.display());
-        let is_configuration = [CONFIG_DIRECTORY, "/etc/systemd"]
-            .iter()
-            .any(|top| real.starts_with(top));
+        let is_configuration = is_server_configuration(&real) || real.starts_with("/etc/systemd");
         if owner == Owner::Root && mode & 0o004 == 0 && !is_configuration {
             return Err(Error::State(format!(
                 "the server's configuration refers to {shown}, which it cannot read: chgrp {SERVER_USER} {shown} && chmod g+r {shown}"
@@ -124,14 +120,17 @@ impl File {
 }
 
 pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
-    let (datadir, unit) = (Path::new(&server.datadir), server.product.unit());
+    let (datadir, unit) = (Path::new(&server.datadir), server.packaging().unit());
     let plugin_dir = server
         .settings
         .as_ref()
         .map_or("", |settings| settings.variable("plugin_dir"));
     let mut found = ServerFiles::default();
     let mut paths = BTreeSet::new();
-    list(Path::new(CONFIG_DIRECTORY), &mut paths);
+    for place in server.distribution.configuration().into_iter().map(Path::new) {
+        paths.extend(place.is_file().then(|| place.to_owned()));
+        list(place, &mut paths);
+    }
     list(Path::new(&format!("/etc/systemd/system/{unit}.d")), &mut paths);
     // Debian's link to the server's own file.
     paths.retain(|path| {
@@ -158,7 +157,7 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
         let in_use = ["ssl_ca", "ssl_cert", "ssl_key"].map(|name| datadir.join(settings.variable(name)));
         paths.extend(in_use.into_iter().filter(|path| path.is_file()));
     }
-    for directory in [datadir, Path::new("/usr/sbin"), Path::new(plugin_dir)] {
+    for directory in [&server.datadir, "/usr/sbin", "/usr/libexec", plugin_dir].map(Path::new) {
         paths.extend(
             COMPONENT_FILES
                 .map(|name| directory.join(name))
@@ -167,15 +166,19 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
         );
     }
     for library in libraries(plugin_dir) {
-        match apt::package_of(&library) {
-            Some(package) if package.contains("-server") || found.packages.contains(&package) => {}
+        match package_manager::package_of(&library) {
+            Some(package) if packages::is_server(&package) || found.packages.contains(&package) => {}
             Some(package) => found.packages.push(package),
             None => drop(paths.insert(library)),
         }
     }
-    let settings_file = server.product.settings_file();
-    found.settings = files::read(settings_file)?.map(|text| String::from_utf8_lossy(&text).into_owned());
-    for own in [CERTIFICATE, CA_FILE, SYSTEM_CERTIFICATES] {
+    let (packaging, conventions) = (server.packaging(), server.distribution.conventions());
+    found.settings = files::read(&packaging.settings_file())?.map(|text| String::from_utf8_lossy(&text).into_owned());
+    for own in [
+        conventions.certificate,
+        conventions.ca_file,
+        conventions.system_certificates,
+    ] {
         paths.remove(Path::new(own));
     }
     for path in &paths {

@@ -9,14 +9,15 @@ use serde::{Deserialize, Serialize};
 use super::resources;
 use crate::cluster::corosync;
 use crate::cluster::crm::{self, Object};
-use crate::mysql::admin::provision::{AdminLogin, CERTIFICATE, Parameters, SavedReplication};
+use crate::mysql::admin::provision::{AdminLogin, Parameters, SavedReplication};
 use crate::mysql::admin::tuning;
-use crate::platform::deb::Package;
+use crate::platform::distribution::{Distribution, is_cluster_ca, is_server_configuration};
+use crate::platform::package_manager::{self, BatonPackage};
 use crate::platform::systemd::{self, Verb};
-use crate::platform::{apt, install};
+use crate::platform::{dnf, install};
 use crate::redact::{REDACTED, is_public};
-use crate::setup::facts::server_files::{CONFIG_DIRECTORY, Directory, File, Owner};
-use crate::setup::spec::{ACCOUNT_SCRIPT, ADMIN_USER, CA_FILE, REPLICATION_USER, ban_id};
+use crate::setup::facts::server_files::{Directory, File, Owner};
+use crate::setup::spec::{ACCOUNT_SCRIPT, ADMIN_USER, REPLICATION_USER, ban_id};
 
 pub(crate) const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 /// The adopted clone's definition. Like the CIB, it may contain a password.
@@ -30,8 +31,9 @@ pub(crate) const READ_ONLY: &str =
 pub(crate) enum Change {
     /// Copies the binary and its files, unless a package has installed them.
     InstallBaton,
-    InstallBatonPackage(Package),
-    InstallPackages(Vec<String>),
+    InstallBatonPackage(BatonPackage),
+    EnableRepository(String),
+    InstallPackages(Distribution, Vec<String>),
     WriteFile(File),
     /// Writes a file of the primary's, and keeps the one that it replaces.
     CopyFile(File),
@@ -143,13 +145,17 @@ impl Change {
     }
 
     /// `own` includes the key.
-    pub(crate) fn certificates(authority: &str, own: &str) -> Vec<Change> {
-        let path = Path::new(CA_FILE).parent().unwrap_or(Path::new("/")).to_owned();
+    pub(crate) fn certificates(distribution: Distribution, authority: &str, own: &str) -> Vec<Change> {
+        let conventions = distribution.conventions();
+        let path = Path::new(conventions.ca_file)
+            .parent()
+            .unwrap_or(Path::new("/"))
+            .to_owned();
         let (mode, owner) = (0o755, Owner::Root);
         vec![
             Change::CreateDirectories(vec![Directory { path, mode, owner }]),
-            Change::write(CA_FILE, authority),
-            Change::file(CERTIFICATE.into(), own.into(), 0o640, Owner::ServerGroup),
+            Change::write(conventions.ca_file, authority),
+            Change::file(conventions.certificate.into(), own.into(), 0o640, Owner::ServerGroup),
         ]
     }
 
@@ -169,10 +175,13 @@ impl Change {
     /// What the confirmation says, unless the step's title covers this change.
     pub(crate) fn summary(&self) -> Option<String> {
         Some(match self {
-            Change::InstallPackages(packages) if !packages.is_empty() => format!("install {}", packages.join(", ")),
+            Change::EnableRepository(id) => format!("enable the repository {id}"),
+            Change::InstallPackages(_, packages) if !packages.is_empty() => format!("install {}", packages.join(", ")),
             Change::InstallBatonPackage(package) => format!("install baton {}", package.version()),
             Change::Units(Verb::Disable, units) => format!("disable {}", units.join(" and ")),
-            Change::WriteFile(file) if file.path.starts_with(CONFIG_DIRECTORY) && file.path != Path::new(CA_FILE) => {
+            Change::WriteFile(file)
+                if is_server_configuration(&file.path) && !is_cluster_ca(&file.path.to_string_lossy()) =>
+            {
                 format!("write {}", file.path.display())
             }
             Change::AddHost(ip, name) => format!("add \"{ip} {name}\" to /etc/hosts"),
@@ -205,8 +214,11 @@ impl Change {
                 install::HANDOVER_FILE,
                 install::LINKS.join(", ")
             ),
-            Change::InstallPackages(packages) if packages.is_empty() => "# All packages are installed.".to_owned(),
-            Change::InstallPackages(packages) => format!("apt-get {} {}", apt::INSTALL.join(" "), packages.join(" ")),
+            Change::EnableRepository(id) => dnf::enable_command(id).join(" "),
+            Change::InstallPackages(_, packages) if packages.is_empty() => "# All packages are installed.".to_owned(),
+            Change::InstallPackages(distribution, packages) => {
+                package_manager::install_command(*distribution, packages)
+            }
             Change::WriteFile(file) => write_command(file),
             Change::RemoveFile(path) => format!("rm -f {}", path.display()),
             Change::Units(verb, units) => format!("systemctl {} {}", verb.name(), units.join(" ")),
@@ -221,7 +233,10 @@ impl Change {
             Change::SaveReplication(_) => "# Save the replication source and read_only, for a rollback.".to_owned(),
             Change::RestoreReplication(_) => "# Restore the earlier replication source and read_only.".to_owned(),
             Change::DropAdmin(_) => format!("# DROP USER {ADMIN_USER}@localhost"),
-            Change::Tune => format!("# {}: parallel replication, unless you have set it", tuning::FILE),
+            Change::Tune => format!(
+                "# {}: parallel replication, unless you have set it",
+                tuning::file().display()
+            ),
             Change::AwaitData(_) => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
             Change::ResetCluster => reset_commands(),
             Change::ShortenFirstElection => "# Set dc-deadtime=2s until the nodes are online.".to_owned(),

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use super::vip;
 use crate::cluster::corosync::OWN_CLUSTER;
 use crate::health::problems::Problem;
+use crate::platform::distribution::Distribution;
 use crate::platform::sbd::Watchdog;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::ClusterSpec;
@@ -17,7 +18,7 @@ pub(crate) const LEAVE_BY_HAND: &str = "systemctl disable --now pacemaker corosy
 pub(super) fn cluster(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for node in nodes {
-        problems.extend(host(node));
+        problems.extend(host(node, &nodes[0]));
         problems.extend(membership(spec, node));
         problems.extend(watchdog(spec, node));
         problems.extend(vip::check_node(spec, node));
@@ -33,15 +34,28 @@ pub(super) fn cluster(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Vec<Problem> {
     problems
 }
 
-fn host(node: &NodeFacts) -> Vec<Problem> {
+fn host(node: &NodeFacts, first: &NodeFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut add =
         |problem: &str, fix: Option<&str>| problems.push(Problem::on(&node.node, problem, fix.map(str::to_owned)));
-    if !node.packages.has("apt") {
+    let (distribution, packages) = (node.packages.distribution, &node.packages);
+    if !packages.has_manager {
         add(
-            "setup needs apt. For other distributions, see docs/manual-setup.md",
+            "setup needs a distribution of the Debian or RHEL family. For others, see docs/manual-setup.md",
             None,
         );
+    } else if distribution != first.packages.distribution {
+        let problem = format!(
+            "it runs a distribution of the {} family, and {} one of the {} family: all nodes need the same",
+            distribution.conventions().name,
+            first.node,
+            first.packages.distribution.conventions().name
+        );
+        add(&problem, None);
+    } else if distribution == Distribution::RedHat && packages.pacemaker().is_none() {
+        let problem =
+            "dnf offers no Pacemaker: add the HighAvailability repository, which RHEL has as a separate subscription";
+        add(problem, Some("dnf repolist --all"));
     }
     if let Some(version) = node.packages.old_pacemaker() {
         add(
@@ -61,7 +75,7 @@ fn host(node: &NodeFacts) -> Vec<Problem> {
     for agent in &node.missing_fence_agents {
         add(
             &format!("/usr/sbin/{agent} is not installed"),
-            Some("apt-get install fence-agents"),
+            Some(&distribution.install_command(distribution.conventions().fence_agents_package)),
         );
     }
     if node.clock_offset_ms > MAX_CLOCK_OFFSET_MS {

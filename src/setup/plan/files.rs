@@ -1,17 +1,24 @@
 //! The files that a plan writes for each server.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::change::Change;
 use super::layout::Layout;
-use super::settings::{self, DEFAULTS_FILE, PERSISTED_FILE, Settings};
+use super::settings::{self, Settings};
 use crate::cluster::corosync::CorosyncConf;
 use crate::cluster::crm::pairs;
 use crate::cluster::topology::Topology;
 use crate::mysql::admin::provision::{AdminLogin, Family};
-use crate::platform::deb::Package;
-use crate::setup::facts::server_files::{CONFIG_DIRECTORY, ServerFiles};
-use crate::setup::spec::{CA_FILE, DUAL_PRIMARY_FILE};
+use crate::platform::distribution::is_server_configuration;
+use crate::platform::package_manager::BatonPackage;
+use crate::setup::facts::server_files::ServerFiles;
+use crate::setup::spec::DUAL_PRIMARY_FILE;
+
+/// Read before the administrator's files, which therefore override it.
+const DEFAULTS_FILE: &str = "00-baton-binlog.cnf";
+/// The primary's `SET PERSIST` values, for the nodes that get a copy.
+const PERSISTED_FILE: &str = "zy-baton-persisted.cnf";
 
 /// What was read or generated for a plan. Not `Debug`: most of it is secret.
 #[derive(Default)]
@@ -24,7 +31,7 @@ pub(crate) struct SharedFiles {
     /// By node, each with its key; empty without the cluster's CA.
     pub(crate) certificates: BTreeMap<String, String>,
     /// The baton package, if this node has it and another does not.
-    pub(crate) package: Option<Package>,
+    pub(crate) package: Option<BatonPackage>,
     /// The primary's.
     pub(crate) server: ServerFiles,
     /// The administrator, if one was given.
@@ -43,14 +50,20 @@ impl SharedFiles {
 impl Layout<'_> {
     /// Gives a stopped server the primary's configuration, and the cluster's settings.
     pub(super) fn configure(&self, node: &str, files: &SharedFiles) -> Vec<Change> {
-        let (product, mut changes) = (self.server.product, Vec::new());
+        let (product, packaging) = (self.server.product, self.server.packaging());
+        let mut changes = Vec::new();
         if self.gets_copy(node) {
             changes.push(Change::CreateDirectories(files.server.directories.clone()));
             changes.extend(files.server.files.iter().cloned().map(Change::CopyFile));
-            changes.extend(settings::persisted_file(self.server).map(|text| Change::write(PERSISTED_FILE, text)));
+            let file = packaging.option_directory().join(PERSISTED_FILE);
+            changes.extend(settings::persisted_file(self.server).map(|text| Change::write(file, text)));
         }
         if let Some(certificate) = files.certificates.get(node) {
-            changes.extend(Change::certificates(&files.ca_certificate, certificate));
+            changes.extend(Change::certificates(
+                packaging.distribution,
+                &files.ca_certificate,
+                certificate,
+            ));
         }
         let (group, defaults) = (product.option_group(), settings::defaults(self.server));
         let text = match &files.server.settings {
@@ -59,14 +72,15 @@ impl Layout<'_> {
             _ => settings::option_file(group, &self.settings),
         };
         if self.spec.mode.primary().is_none() && !defaults.is_empty() {
-            changes.push(Change::write(DEFAULTS_FILE, settings::option_file(group, &defaults)));
+            let file = Path::new(packaging.conventions().defaults_directory).join(DEFAULTS_FILE);
+            changes.push(Change::write(file, settings::option_file(group, &defaults)));
         }
         let text = settings::with_server_id(&text, group, self.server_ids[node]);
-        changes.extend([Change::write(product.settings_file(), text), Change::Tune]);
+        changes.extend([Change::write(packaging.settings_file(), text), Change::Tune]);
         if self.spec.topology == Topology::DualPrimary {
-            let (file, own) = (product.settings_file(), self.dual_primary_settings(node));
+            let own = self.dual_primary_settings(node);
             changes.push(Change::write(
-                file.with_file_name(DUAL_PRIMARY_FILE),
+                packaging.option_directory().join(DUAL_PRIMARY_FILE),
                 settings::option_file(group, &own),
             ));
             if !self.gets_copy(node) {
@@ -79,7 +93,12 @@ impl Layout<'_> {
     /// A witness has no server, but `baton status` there verifies the others.
     pub(super) fn witness_files(&self, node: &str, files: &SharedFiles) -> Option<Change> {
         let needs_ca = self.spec.is_witness(node) && !files.ca_certificate.is_empty();
-        needs_ca.then(|| Change::write(CA_FILE, files.ca_certificate.as_str()))
+        needs_ca.then(|| {
+            Change::write(
+                self.server.distribution.conventions().ca_file,
+                files.ca_certificate.as_str(),
+            )
+        })
     }
 
     /// The primary's settings that change at the cutover, one per line.
@@ -118,12 +137,12 @@ impl Layout<'_> {
     }
 
     pub(super) fn describe_copied_files(&self, files: &SharedFiles) -> Vec<String> {
-        let mut places = vec![CONFIG_DIRECTORY.to_owned()];
+        let mut places = Vec::from_iter(self.server.distribution.configuration().into_iter().map(str::to_owned));
         let others = files
             .server
             .files
             .iter()
-            .filter(|file| !file.path.starts_with(CONFIG_DIRECTORY));
+            .filter(|file| !is_server_configuration(&file.path));
         places.extend(others.map(|file| file.path.display().to_string()));
         let mut lines = Vec::new();
         for recipient in &self.recipients {

@@ -8,9 +8,10 @@ use super::{access, checks, servers, source, vip};
 use crate::cluster::corosync::Member;
 use crate::health::problems::Problem;
 use crate::mysql::admin::provision::Installed;
+use crate::platform::distribution::is_cluster_ca;
 use crate::platform::firewall::Firewall;
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::{CA_FILE, ClusterSpec};
+use crate::setup::spec::ClusterSpec;
 
 #[derive(Debug)]
 pub(crate) struct Layout<'a> {
@@ -52,7 +53,7 @@ impl<'a> Layout<'a> {
         let firewall = access::firewall(spec, nodes, primary, server.port);
         let tls = match server.parameters.get("replication_ssl_ca") {
             _ if spec.mode.primary().is_none() => Tls::of(server),
-            Some(file) if file == CA_FILE => Tls::ClusterCa,
+            Some(file) if is_cluster_ca(file) => Tls::ClusterCa,
             _ => Tls::OwnCertificate,
         };
         let settings = settings::required(server, tls, spec.timing);

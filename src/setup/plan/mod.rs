@@ -27,6 +27,8 @@ mod cloud_tests;
 #[cfg(test)]
 mod dual_primary_tests;
 #[cfg(test)]
+mod platform_tests;
+#[cfg(test)]
 mod settings_tests;
 #[cfg(test)]
 mod steps_tests;

@@ -9,7 +9,7 @@ use super::step::{Action, Phase, Step};
 use super::steps::enable;
 use crate::alerts;
 use crate::cluster::corosync::{self, CorosyncConf};
-use crate::mysql::admin::provision::{Installed, Product};
+use crate::mysql::admin::provision::{Installed, Packaging};
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::systemd::Verb;
 use crate::setup::cloud::spec::{FENCE_TOKEN_FILE, TOKEN_FILE};
@@ -22,7 +22,7 @@ pub(crate) struct Removal<'a> {
     pub(crate) local: &'a str,
     pub(crate) resource: &'a str,
     pub(crate) conf: CorosyncConf,
-    pub(crate) product: Product,
+    pub(crate) packaging: Packaging,
     pub(crate) port: u16,
     pub(crate) database_nodes: Vec<String>,
     pub(crate) facts: &'a [NodeFacts],
@@ -51,7 +51,7 @@ impl Removal<'_> {
                 Phase::Removal,
                 node,
                 [
-                    vec![self.allow_start(), Change::units(Verb::Stop, &[self.product.unit()])],
+                    vec![self.allow_start(), Change::units(Verb::Stop, &[self.packaging.unit()])],
                     leave(),
                 ]
                 .concat(),
@@ -71,7 +71,7 @@ impl Removal<'_> {
 
     /// Leaves plain replication behind. The local node is the primary.
     pub(crate) fn whole_cluster(mut self, vips: &[IpNet], uses_sbd: bool) -> Vec<Step> {
-        let (local, unit, mut steps) = (self.local, self.product.unit(), Vec::new());
+        let (local, unit, mut steps) = (self.local, self.packaging.unit(), Vec::new());
         let members = self.conf.node_ids();
         let database_nodes = self
             .facts
@@ -99,7 +99,7 @@ impl Removal<'_> {
             steps.push(if self.database_nodes.contains(node) {
                 // A rebuild may have started while the confirmation was waiting.
                 let mut changes = [vec![Change::RequireCompleteData, self.allow_start()], leave()].concat();
-                changes.push(Change::MakeReadOnly(self.product.settings_file().into()));
+                changes.push(Change::MakeReadOnly(self.packaging.settings_file()));
                 changes.extend(enable(&[unit]));
                 Step::on(
                     format!("Run {node} under {unit}, as a replica of {local}"),
@@ -159,7 +159,7 @@ impl Removal<'_> {
     }
 
     fn allow_start(&self) -> Change {
-        Change::AllowStart(self.product.unit().to_owned())
+        Change::AllowStart(self.packaging.unit().to_owned())
     }
 }
 
@@ -174,7 +174,7 @@ fn keep_datadir(server: &Installed) -> Option<Change> {
     if Path::new(configured) == Path::new(&server.datadir) {
         return None;
     }
-    let file = server.product.settings_file().with_file_name("zz-baton-datadir.cnf");
+    let file = server.packaging().option_directory().join("zz-baton-datadir.cnf");
     let text = format!(
         "# Written by `baton remove --all`.\n[mysqld]\ndatadir = \"{}\"\n",
         server.datadir

@@ -14,7 +14,7 @@ use crate::mysql::admin::provision::{OwnCertificate, Parameters};
 use crate::mysql::{SELF_HEAL, score};
 use crate::setup::connectivity::{self, Connectivity};
 use crate::setup::spec::{
-    ADMIN_PASSWORD_FILE, ADMIN_USER, CA_FILE, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
+    ADMIN_PASSWORD_FILE, ADMIN_USER, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
 };
 use crate::setup::timing::{CLUSTER_OPTIONS, EARLY_FALLBACK, Timing};
 use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE, Vips};
@@ -30,12 +30,13 @@ impl Layout<'_> {
             ("admin_user", ADMIN_USER),
             ("admin_password_file", ADMIN_PASSWORD_FILE),
         ]));
-        parameters.extend(pairs(match self.tls {
-            Tls::ClusterCa => &[("replication_ssl", "true"), ("replication_ssl_ca", CA_FILE)],
+        let ca_file = self.server.distribution.conventions().ca_file;
+        parameters.extend(match self.tls {
+            Tls::ClusterCa => pairs(&[("replication_ssl", "true"), ("replication_ssl_ca", ca_file)]),
             // All nodes get the primary's certificate, which does not name them.
-            Tls::OwnCertificate => &[("replication_ssl", "true"), ("replication_ssl_verify", "false")],
-            Tls::Disabled => &[],
-        }));
+            Tls::OwnCertificate => pairs(&[("replication_ssl", "true"), ("replication_ssl_verify", "false")]),
+            Tls::Disabled => Pairs::new(),
+        });
         // Replicas verify the chain whenever they have a CA file.
         if let (Tls::OwnCertificate, Some(OwnCertificate::Verifiable(ca))) = (self.tls, &self.server.own_certificate) {
             parameters.extend(pairs(&[("replication_ssl_ca", ca)]));

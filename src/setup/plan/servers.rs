@@ -3,7 +3,8 @@
 use super::settings::{Settings, Tls};
 use super::source::follows;
 use crate::health::problems::Problem;
-use crate::mysql::admin::provision::{Family, Installed, Product, Room};
+use crate::mysql::admin::provision::{Family, Installed, Room};
+use crate::platform::distribution::Distribution;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::secrets::PASSWORD_LENGTH;
 use crate::setup::spec::ClusterSpec;
@@ -16,14 +17,14 @@ pub(super) fn check_source(
     primary: &NodeFacts,
     server: &Installed,
 ) -> Vec<Problem> {
-    let mut problems = Vec::new();
+    let mut problems = Vec::from_iter(nodes.iter().filter_map(restarting_upgrade));
     // Only a running server shows which data is in use.
     if !server.running && spec.mode.primary().is_none() {
         let problem = format!("no server is running on {}: start it", server.datadir);
         problems.push(Problem::on(
             &primary.node,
             problem,
-            Some(format!("systemctl start {}", server.product.unit())),
+            Some(format!("systemctl start {}", server.packaging().unit())),
         ));
     }
     if let Some(source) = &server.source
@@ -65,7 +66,7 @@ pub(super) fn check_copies(
         problems.push(Problem::on(&primary.node, problem, Some(fix.to_owned())));
     }
     if let (Family::MySql, Some(settings)) = (server.product.family, &server.settings)
-        && let tables @ [first, ..] = &settings.tables.not_crash_safe[..]
+        && let tables @ [first, ..] = &settings.tables.not_cloned()[..]
     {
         let problem = format!(
             "MySQL's clone copies only InnoDB tables, and would skip {}",
@@ -77,13 +78,13 @@ pub(super) fn check_copies(
     if server.product.family == Family::MySql && Tls::of(server) == Tls::Disabled {
         let problem = "MySQL's data is copied only over TLS, which its server has disabled: remove skip_ssl or the empty \
                        tls_version from the option files, and restart the server";
-        let fix = "grep -rnE 'ssl|tls' /etc/mysql".to_owned();
+        let fix = server.distribution.search_command("ssl|tls");
         problems.push(Problem::on(&primary.node, problem, Some(fix)));
     }
     problems.extend(unsupported_settings(primary));
     for recipient in recipients {
         problems.extend(unsupported_settings(recipient));
-        problems.extend(version(recipient, &primary.node, server.product));
+        problems.extend(version(recipient, &primary.node, server));
         problems.extend(disk_space(spec, recipient, server));
     }
     problems
@@ -116,6 +117,17 @@ fn unsupported_settings(node: &NodeFacts) -> Option<Problem> {
         let problem =
             "replication needs TCP: replace skip_networking with bind_address = 127.0.0.1, and restart the server";
         (problem.to_owned(), "skip.networking")
+    } else if !settings.variable("group_replication_group_name").is_empty() {
+        let problem = "its server is configured for Group Replication: stop that, and remove its options";
+        (problem.to_owned(), "group.replication")
+    } else if !settings.variable("binlog_storage_engine").is_empty() {
+        let problem = "its binary log is stored in InnoDB, which has no semi-synchronous replication: remove \
+                       binlog_storage_engine from the option files, and restart the server";
+        (problem.to_owned(), "binlog.storage.engine")
+    } else if settings.is_on("innodb_read_only") || settings.number("innodb_force_recovery") > 0 {
+        let problem = "its server runs with innodb_read_only or innodb_force_recovery, so that no node could take writes: \
+                       remove that option, and restart the server";
+        (problem.to_owned(), "innodb.(read.only|force.recovery)")
     } else {
         let name = too_long?;
         (
@@ -126,7 +138,7 @@ fn unsupported_settings(node: &NodeFacts) -> Option<Problem> {
     Some(Problem::on(
         &node.node,
         problem,
-        Some(format!("grep -rn {option} /etc/mysql")),
+        Some(node.packages.distribution.search_command(option)),
     ))
 }
 
@@ -142,12 +154,7 @@ pub(super) fn check_options(node: &NodeFacts, required: &Settings) -> Vec<Proble
             None,
         );
     }
-    let directory = server
-        .product
-        .settings_file()
-        .parent()
-        .unwrap_or("/".as_ref())
-        .display();
+    let directory = server.packaging().option_directory().display();
     if let Some(file) = node.unit_commands.get("ExecStart")
         && !server.command_line_only.is_empty()
     {
@@ -156,10 +163,11 @@ pub(super) fn check_options(node: &NodeFacts, required: &Settings) -> Vec<Proble
              under [mysqld] in {directory}/60-local.cnf, which needs no restart",
             server.command_line_only.join(", ")
         );
-        add(problem, Some(format!("systemctl cat {}", server.product.unit())));
+        add(problem, Some(format!("systemctl cat {}", server.packaging().unit())));
     }
     let Some(late) = &server.late_options else {
-        let fix = format!("mkdir -p {directory} && echo '!includedir {directory}' >>/etc/mysql/my.cnf");
+        let main = server.distribution.conventions().main_option_files[0];
+        let fix = format!("mkdir -p {directory} && echo '!includedir {directory}' >>{main}");
         add(
             format!("its server does not read {directory}, where baton's settings go"),
             Some(fix),
@@ -201,17 +209,47 @@ pub(super) fn check_filters(node: &NodeFacts) -> Option<Problem> {
          no restart",
         some_of(&filters)
     );
-    let fix = "grep -rn 'replicate[-_]' /etc/mysql".to_owned();
+    let fix = node.packages.distribution.search_command("replicate[-_]");
     (!filters.is_empty()).then(|| Problem::on(&node.node, problem, Some(fix)))
 }
 
-fn version(node: &NodeFacts, primary: &str, wanted: Product) -> Option<Problem> {
-    let (product, has) = match (&node.server, node.packages.server(wanted.family)) {
-        (Some(server), _) => (server.product, "it runs"),
-        (None, Some(product)) => (product, "apt would install"),
+/// An rpm restarts the server that it upgrades, and nothing can prevent that.
+fn restarting_upgrade(node: &NodeFacts) -> Option<Problem> {
+    let [from, to] = node.packages.upgrade()?;
+    let problem = format!(
+        "installing mariadb-backup would upgrade MariaDB from {from} to {to}, which restarts it. Do that first, at a time that \
+         suits you:"
+    );
+    let distribution = node.packages.distribution;
+    let fix = distribution.install_command(&node.packages.missing_backup()?);
+    (distribution == Distribution::RedHat).then(|| Problem::on(&node.node, problem, Some(fix)))
+}
+
+fn version(node: &NodeFacts, primary: &str, server: &Installed) -> Option<Problem> {
+    let (wanted, vendor) = (server.product, server.vendor.name());
+    let conventions = node.packages.distribution.conventions();
+    let manager = conventions.package_manager;
+    let (product, has) = match (&node.server, node.packages.server(wanted, server.vendor)) {
+        (Some(own), _) if own.vendor != server.vendor => {
+            let problem = format!(
+                "it has {} of {}, but {primary} has {vendor} of {wanted}: install the same packages as there",
+                own.vendor.name(),
+                own.product
+            );
+            return Some(Problem::on(&node.node, problem, None));
+        }
+        (Some(own), _) => (own.product, "it runs".to_owned()),
+        (None, Some(product)) => (product, format!("{manager} would install")),
         (None, None) => {
-            let problem = "it has no database server, and apt offers none";
-            return Some(Problem::on(&node.node, problem, Some("apt-get update".to_owned())));
+            let problem = format!(
+                "it has no database server, and {manager} does not offer {vendor} of {wanted}, which {primary} has. Add the \
+                 same repository as there, then:"
+            );
+            return Some(Problem::on(
+                &node.node,
+                problem,
+                Some(conventions.refresh_command.to_owned()),
+            ));
         }
     };
     let problem = format!(

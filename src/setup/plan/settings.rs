@@ -3,15 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::mysql::admin::provision::{CERTIFICATE, Family, Installed, ServerSettings};
+use crate::mysql::admin::provision::{Family, Installed, ServerSettings};
+use crate::platform::distribution::Conventions;
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::spec::CA_FILE;
 use crate::setup::timing::Timing;
 
-/// Read before the administrator's files, which therefore override it.
-pub(super) const DEFAULTS_FILE: &str = "/etc/mysql/conf.d/00-baton-binlog.cnf";
-/// The primary's `SET PERSIST` values, for the nodes that get a copy.
-pub(super) const PERSISTED_FILE: &str = "/etc/mysql/mysql.conf.d/zy-baton-persisted.cnf";
 const BINLOG_EXPIRY: u32 = 7 * 24 * 3600;
 
 pub(super) type Settings = Vec<(String, String)>;
@@ -58,7 +54,10 @@ pub(super) fn required(server: &Installed, tls: Tls, timing: Timing) -> Settings
         settings.push(("loose_replica_parallel_type", "LOGICAL_CLOCK"));
     }
     if tls == Tls::ClusterCa {
-        settings.extend([("ssl_ca", CA_FILE), ("ssl_cert", CERTIFICATE), ("ssl_key", CERTIFICATE)]);
+        let Conventions {
+            ca_file, certificate, ..
+        } = *server.distribution.conventions();
+        settings.extend([("ssl_ca", ca_file), ("ssl_cert", certificate), ("ssl_key", certificate)]);
     }
     Vec::from_iter(
         settings

@@ -4,7 +4,6 @@ use super::steps_tests::{dry_run, plan};
 use super::tests::{assert_refused, edit, nodes, set, settings, spec};
 use super::warnings::warnings;
 use crate::mysql::admin::provision::{Configured, OwnCertificate, Product};
-use crate::setup::spec::CA_FILE;
 
 #[test]
 fn an_existing_binary_log_keeps_its_name_and_a_new_one_expires() {
@@ -84,7 +83,7 @@ fn an_administrators_certificate_is_not_replaced() {
     let signed = Some(OwnCertificate::Verifiable("/etc/ssl/ca.pem".to_owned()));
     let unknown = Some(OwnCertificate::Unverifiable("it has expired".to_owned()));
     for (options, own, ca, note) in [
-        ("", None, Some(CA_FILE), "a CA of this cluster"),
+        ("", None, Some("/etc/mysql/baton/ca.pem"), "a CA of this cluster"),
         ("", signed.clone(), Some("/etc/ssl/ca.pem"), "against /etc/ssl/ca.pem"),
         ("", unknown, None, "NOT verified: it has expired. To verify it, set"),
         ("--skip-ssl", signed, None, "NOT encrypted"),

@@ -43,7 +43,9 @@ pub(crate) fn choose<'a>(
     };
     Err(Problem::everywhere(
         problem,
-        Some("apt-get install mariadb-server".to_owned()),
+        nodes
+            .first()
+            .map(|node| node.packages.distribution.install_command("mariadb-server")),
     ))
 }
 

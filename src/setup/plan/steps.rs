@@ -9,6 +9,7 @@ use super::layout::Layout;
 use super::servers::MB;
 use super::step::{Phase, Plan, Step, each, names};
 use crate::cluster::corosync::{self, Member};
+use crate::mysql::admin::provision::Family;
 use crate::platform::systemd::{self, Verb, placeholder};
 use crate::platform::{firewall, packages, sbd};
 use crate::setup::connectivity::Connectivity;
@@ -89,10 +90,12 @@ impl Layout<'_> {
     fn install(&self, node: &NodeFacts, files: &SharedFiles) -> Vec<Change> {
         let has_database = !self.spec.is_witness(&node.node);
         let firewall = self.firewall.as_ref().filter(|_| has_database);
-        let mut missing = node.packages.missing(
-            has_database.then_some(self.server.product.family),
-            node.server.is_some(),
-        );
+        let mut missing = node.packages.missing_for_cluster();
+        if has_database && node.server.is_none() {
+            missing.extend(node.packages.new_server(self.server.product, self.server.vendor));
+        } else if has_database && self.server.product.family == Family::MariaDb {
+            missing.extend(node.packages.missing_backup());
+        }
         for (package, is_needed) in [
             // A switchover holds new connections with it.
             (packages::FIREWALL, has_database),
@@ -105,7 +108,9 @@ impl Layout<'_> {
         if self.gets_copy(&node.node) {
             missing.extend(files.server.packages.clone());
         }
-        let mut changes = vec![Change::InstallPackages(missing)];
+        let repository = node.packages.disabled_repository.clone();
+        let mut changes = Vec::from_iter(repository.filter(|_| !missing.is_empty()).map(Change::EnableRepository));
+        changes.push(Change::InstallPackages(node.packages.distribution, missing));
         if !node.packages.has("baton") {
             changes.extend(files.package.clone().map(Change::InstallBatonPackage));
         }
@@ -150,7 +155,7 @@ impl Layout<'_> {
         // SBD can only start together with Corosync.
         if self.spec.uses_sbd() && node.watchdog != sbd::Watchdog::Armed {
             changes.push(Change::write(
-                sbd::SETTINGS_FILE,
+                node.packages.distribution.conventions().sbd_settings,
                 sbd::settings(self.spec.timing.timeouts().watchdog),
             ));
             changes.push(Change::write(systemd::drop_in(sbd::UNIT), sbd::LOAD_SOFTDOG));
@@ -298,7 +303,7 @@ impl Layout<'_> {
 
     /// The units that run the database and the virtual IP without the cluster.
     fn units(&self, node: &NodeFacts) -> Vec<&'static str> {
-        let mut units = vec![self.server.product.unit()];
+        let mut units = vec![self.server.packaging().unit()];
         units.extend(node.keepalived.then_some(systemd::KEEPALIVED));
         units
     }
@@ -314,7 +319,7 @@ impl Layout<'_> {
     }
 
     fn retire_units(&self, node: &NodeFacts) -> Vec<Change> {
-        let unit = self.server.product.unit();
+        let unit = self.server.packaging().unit();
         let drop_in = Change::write(placeholder::file(unit), placeholder::TEXT);
         vec![
             Change::units(Verb::Disable, &self.units(node)),

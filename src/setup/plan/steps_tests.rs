@@ -85,8 +85,8 @@ fn a_dry_run_shows_the_commands_and_no_secret() {
     nodes.iter_mut().for_each(|node| node.watchdog = Watchdog::Idle);
     let text = dry_run(&plan(&spec, &nodes));
     for part in [
-        "-- corosync pacemaker pacemaker-cli-utils crmsh mariadb-backup=1:11.8.6 nftables sbd",
-        "-- corosync pacemaker pacemaker-cli-utils crmsh sbd",
+        "-- corosync pacemaker pacemaker-cli-utils mariadb-backup=1:11.8.6 nftables sbd",
+        "-- corosync pacemaker pacemaker-cli-utils sbd",
         "primitive fence-web1-2 stonith:fence_x params pin=\"***\" pcmk_host_list=web1 pcmk_reboot_retries=1 op",
         "primitive fence stonith:fence_x",
         "clone-max=2",

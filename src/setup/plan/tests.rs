@@ -9,6 +9,7 @@ use super::warnings::warnings;
 use crate::cluster::topology::Topology;
 use crate::health::problems::Problem;
 use crate::mysql::admin::provision::{Installed, Product, Room, ServerSettings};
+use crate::platform::distribution::Distribution;
 use crate::platform::firewall::{self, Clients};
 use crate::platform::network_config::Place;
 use crate::platform::packages::Packages;
@@ -86,7 +87,7 @@ pub(super) fn nodes(count: u8) -> Vec<NodeFacts> {
             used: 1000 * MB,
         },
         server: Some(server(if id == 1 { &["shop"] } else { &[] })),
-        packages: Packages::read("apt installed 3.0\nmariadb-server installed 1:11.8.6\n", ""),
+        packages: Packages::example(Distribution::Debian, &["mariadb-server 1:11.8.6"], &[]),
         peers: (1..=count).map(|id| (format!("web{id}"), ip(10 + id))).collect(),
         addresses: vec![net(10 + id, 24)],
         ..NodeFacts::default()
@@ -210,14 +211,13 @@ fn the_data_of_a_cluster_without_a_primary_is_left_alone() {
 fn a_node_without_a_server_must_get_the_same_release_series() {
     let mut nodes = nodes(2);
     nodes[1].server = None;
-    let mut offered = |version: &str| {
-        let policy = format!("mariadb-server:\n  Installed: (none)\n  Candidate: {version}\n");
-        nodes[1].packages = Packages::read("apt installed 3.0\n", &policy);
+    let mut offered = |package: &str| {
+        nodes[1].packages = Packages::example(Distribution::Debian, &[], &[package]);
         outcome(&spec(2), &nodes)
     };
-    assert_eq!(offered("1:11.8.9-0+deb13u1"), "web1 -> web2");
-    assert!(offered("1:10.11.19-0+deb12u1").contains("install MariaDB 10.11.19, but web1 runs MariaDB 11.8.6"));
-    assert!(offered("(none)").contains("apt offers none"));
+    assert_eq!(offered("mariadb-server 1:11.8.9-0+deb13u1"), "web1 -> web2");
+    assert!(offered("mariadb-server 1:10.11.19-1").contains("install MariaDB 10.11.19, but web1 runs MariaDB 11.8.6"));
+    assert!(offered("mysql-server 8.4.2-1").contains("apt-get does not offer"));
 }
 
 #[test]

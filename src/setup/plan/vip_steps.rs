@@ -24,7 +24,7 @@ impl Layout<'_> {
         let mut nodes = Vec::new();
         for node in self.spec.database_nodes() {
             if let Some(certificate) = files.certificates.get(node).filter(|_| self.is_in_service(node)) {
-                let mut changes = Change::certificates(&files.ca_certificate, certificate);
+                let mut changes = Change::certificates(self.server.distribution, &files.ca_certificate, certificate);
                 changes.push(Change::ReloadCertificate(self.parameters()));
                 nodes.push((node.clone(), changes));
             }

@@ -2,12 +2,14 @@
 
 use ipnet::IpNet;
 
+use super::files::SharedFiles;
 use super::layout::Layout;
 use super::servers::{MB, some_of};
 use super::settings::{self, Tls};
 use super::{access, cloud, source};
 use crate::cluster::topology::Topology;
-use crate::mysql::admin::provision::{OwnCertificate, ServerSettings};
+use crate::mysql::admin::provision::{OwnCertificate, ServerSettings, Vendor};
+use crate::platform::distribution::Distribution;
 use crate::platform::install::INSTALLED;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ACCOUNT_SCRIPT, ClusterSpec, Mode};
@@ -66,23 +68,43 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
     lines
 }
 
+/// The nodes whose package manager will not know of baton.
+pub(crate) fn unpackaged(layout: &Layout<'_>, files: &SharedFiles) -> Vec<String> {
+    let advice = match layout.server.distribution {
+        Distribution::Debian => "",
+        Distribution::RedHat => " To install the package, run this command in the directory with its .rpm file.",
+    };
+    let mut lines = Vec::new();
+    for NodeFacts {
+        node, has_same_baton, ..
+    } in layout.nodes
+    {
+        if !has_same_baton && files.package.is_none() {
+            lines.push(format!(
+                "{node} gets a copy of this binary as {INSTALLED}, not the baton package.{advice}"
+            ));
+        }
+    }
+    lines
+}
+
 /// What setup installs, upgrades or stops on each node.
 fn software_on_each_node(layout: &Layout<'_>) -> Vec<String> {
     let mut lines = Vec::new();
-    let has_package = layout.nodes.iter().any(|node| node.packages.has("baton"));
+    if (layout.server.vendor, layout.server.distribution) == (Vendor::Percona, Distribution::Debian) {
+        lines.push(
+            "An upgrade of Percona's package KILLS a running server. Upgrade it only on a node in standby, and exclude it \
+             from automatic upgrades: see docs/platforms.md."
+                .to_owned(),
+        );
+    }
     for NodeFacts {
         node,
         packages,
         keepalived,
-        has_same_baton,
         ..
     } in layout.nodes
     {
-        if !has_same_baton && !has_package {
-            lines.push(format!(
-                "{node} gets a copy of this binary as {INSTALLED}, not the baton package."
-            ));
-        }
         if layout.spec.is_witness(node) {
             lines.push(format!("{node} is a witness: it votes, but runs no database."));
         } else if let Some([from, to]) = packages.upgrade() {
@@ -193,7 +215,7 @@ fn too_small(layout: &Layout<'_>, node: &NodeFacts) -> Option<String> {
             node.node,
             node.memory_bytes / MB,
             pool / MB,
-            layout.server.product.settings_file().with_file_name("zy-local.cnf").display()
+            layout.server.packaging().option_directory().join("zy-local.cnf").display()
         )
     })
 }

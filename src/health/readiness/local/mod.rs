@@ -15,6 +15,7 @@ use crate::code::Code;
 use crate::context::{ClusterContext, is_address};
 use crate::mysql::admin::inspect::{self, Host};
 use crate::mysql::admin::overview::Hook;
+use crate::platform::distribution::Distribution;
 use crate::platform::network_config::{self, AT_BOOT};
 use crate::platform::systemd::{self, placeholder};
 use crate::sys::command::Command;
@@ -58,7 +59,7 @@ pub(crate) fn check(context: &ClusterContext) -> Vec<Finding> {
             let text = format!("{warning}. The nodes may already differ: compare them first with `baton verify`");
             found.push(
                 Finding::degraded(Code::Filtered, text)
-                    .next("grep -rnE 'binlog.(do|ignore)|skip.errors|exec.mode' /etc/mysql"),
+                    .next(Distribution::of_this_node().search_command("binlog.(do|ignore)|skip.errors|exec.mode")),
             );
         }
         found.extend(host.peers.iter().filter_map(|(node, name)| unlisted(node, name)));

@@ -3,7 +3,7 @@
 use super::Finding;
 use crate::code::Code;
 use crate::context::ClusterContext;
-use crate::mysql::admin::tuning::{FILE, Tuning};
+use crate::mysql::admin::tuning::{self, Tuning};
 
 /// Option files that cannot be read are reported by the server's start.
 pub(super) fn check(context: &ClusterContext) -> Option<Finding> {
@@ -19,7 +19,7 @@ pub(super) fn check(context: &ClusterContext) -> Option<Finding> {
         ));
     }
     if problems.is_empty() {
-        let text = format!("the server was started before {FILE} was written");
+        let text = format!("the server was started before {} was written", tuning::file().display());
         return tuning
             .needs_restart()
             .then(|| Finding::degraded(Code::RestartNeeded, text).next("baton restart"));

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::{ASK, CERTIFICATE, Family, Installed};
+use super::{ASK, Family, Installed};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::tls;
@@ -26,7 +26,8 @@ pub(crate) enum OwnCertificate {
 /// None without a certificate, and for one that baton or MySQL has generated.
 pub(super) fn own(server: &Installed) -> Option<OwnCertificate> {
     let certificate = file(server, "ssl_cert", "server-cert.pem")?;
-    if [CERTIFICATE, OLD_CERTIFICATE].map(Path::new).contains(&&*certificate) || is_generated(&certificate) {
+    let issued = [server.distribution.conventions().certificate, OLD_CERTIFICATE];
+    if issued.map(Path::new).contains(&&*certificate) || is_generated(&certificate) {
         return None;
     }
     Some(find_ca(&certificate, file(server, "ssl_ca", "ca.pem")))

@@ -3,12 +3,13 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::{ASK, Parameters, Product, config_of};
+use super::{ASK, Installed, Parameters, config_of};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
-use crate::mysql::config::configured::{Configured, STANDARD_FILES};
+use crate::mysql::config::configured::Configured;
 use crate::mysql::server::{daemon, unit};
 use crate::mysql::state::Liveness;
+use crate::platform::distribution::Distribution;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 use crate::sys::process::{self, Process};
@@ -68,14 +69,14 @@ fn missing_from(kept: &Configured, arguments: &[String]) -> Vec<String> {
 
 /// The options that would override baton's settings; none if the server would not read those at all. A temporary file with a
 /// harmless marker shows their place in the order.
-pub(super) fn late_options(config: &Config, product: Product) -> Result<Option<Configured>> {
-    let probe = product.settings_file().with_file_name("zz-baton_probe.cnf");
+pub(super) fn late_options(config: &Config, server: &Installed) -> Result<Option<Configured>> {
+    let probe = server.packaging().option_directory().join("zz-baton_probe.cnf");
     if !probe.parent().is_some_and(Path::is_dir) {
         return Ok(None);
     }
     files::install(
         &probe,
-        format!("[{}]\nloose_{MARKER}\n", product.option_group()).as_bytes(),
+        format!("[{}]\nloose_{MARKER}\n", server.product.option_group()).as_bytes(),
         0o644,
     )?;
     let options = options(config, running_server().as_ref());
@@ -123,7 +124,8 @@ fn check_standard(server: &Process, options: &Configured, binary: &Path, default
     let owner = std::fs::metadata(format!("/proc/{}/task", server.pid)).map(|metadata| metadata.uid());
     let uid = daemon::account(defaults)?.uid;
     let other_file = options.get("defaults_file").or(options.get("defaults_extra_file"));
-    let unusual = if let Some(file) = other_file.filter(|file| !STANDARD_FILES.contains(file)) {
+    let standard_files = Distribution::of_this_node().conventions().main_option_files;
+    let unusual = if let Some(file) = other_file.filter(|file| !standard_files.contains(file)) {
         format!("with the option file {file}")
     } else if binary.canonicalize().ok() != Some(program.trim_end_matches(" (deleted)").into()) {
         format!("from {program}")
@@ -134,7 +136,7 @@ fn check_standard(server: &Process, options: &Configured, binary: &Path, default
     };
     Err(Error::State(format!(
         "its server (process {}) runs {unusual}, which setup cannot reproduce on other nodes. Make it start like the \
-         distribution's (`systemctl cat mariadb mysql` shows any ExecStart of your own), or see docs/manual-setup.md",
+         distribution's (`systemctl cat mariadb mysql mysqld` shows any ExecStart of your own), or see docs/manual-setup.md",
         server.pid
     )))
 }

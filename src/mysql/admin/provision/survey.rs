@@ -21,6 +21,19 @@ const SESSIONS: &str = "SELECT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS place, GR
     AND USER NOT IN ('system user', 'event_scheduler', 'unauthenticated user') GROUP BY place";
 const REPLICAS: &str = "SELECT DISTINCT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS host \
     FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
+/// A table that the server cannot open has no engine.
+const STANDARD_ENGINES: [&str; 10] = [
+    "",
+    "INNODB",
+    "MEMORY",
+    "MYISAM",
+    "MRG_MYISAM",
+    "ARIA",
+    "ARCHIVE",
+    "CSV",
+    "BLACKHOLE",
+    "FEDERATED",
+];
 const OF_APPLICATIONS: &str =
     "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema', 'baton')";
 
@@ -47,6 +60,15 @@ pub(crate) struct RiskyTables {
     pub(crate) in_memory: Vec<String>,
     pub(crate) not_crash_safe: Vec<String>,
     pub(crate) keyless: Vec<String>,
+    /// In an engine that no standard server has, such as RocksDB.
+    pub(crate) in_other_engines: Vec<String>,
+}
+
+impl RiskyTables {
+    /// Those whose rows MySQL's clone skips.
+    pub(crate) fn not_cloned(&self) -> Vec<String> {
+        [&self.not_crash_safe[..], &self.in_other_engines].concat()
+    }
 }
 
 impl ServerSettings {
@@ -118,6 +140,9 @@ pub(super) fn risky_tables(config: &Config) -> Result<RiskyTables> {
     let keyed = BTreeSet::from_iter(keyed.into_iter().map(|(table, _)| table));
     let mut risky = RiskyTables::default();
     for (table, engine) in list("ENGINE FROM information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE'")? {
+        if !STANDARD_ENGINES.contains(&engine.to_ascii_uppercase().as_str()) {
+            risky.in_other_engines.push(table.clone());
+        }
         if engine == "MEMORY" {
             risky.in_memory.push(table);
         } else if !keyed.contains(&table) {
