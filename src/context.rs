@@ -274,7 +274,7 @@ impl ClusterContext {
             .map(drop)
     }
 
-    /// Whether nodes that are lost switch themselves off. The first name is that since Pacemaker 3.0.3.
+    /// Whether nodes that are lost switch themselves off. The first name is that since Pacemaker 3.0.2.
     pub(crate) fn has_watchdogs(&self) -> bool {
         let option = |name: &str| self.configuration.option(name);
         let timeout = option("fencing-watchdog-timeout").or(option("stonith-watchdog-timeout"));

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::shell::Shell;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::Result;
 use crate::health::Health;
@@ -13,6 +14,7 @@ use crate::health::readiness::finding::{self, Finding};
 use crate::health::readiness::{self, fencing::Fencing, local};
 use crate::output::shown;
 use crate::output::{self, Colour};
+use crate::platform::distribution::Distribution;
 use crate::remote;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
@@ -103,7 +105,8 @@ fn look(context: &ClusterContext, only_here: bool) -> Diagnosis {
         if let Some(fencing) = &fencing {
             fencing.remember_tests(context);
         }
-        advice = readiness::check(context, &overview, fencing, &mut findings);
+        let here = (Shell::of_this_node(), Distribution::of_this_node());
+        advice = readiness::check(context, &overview, fencing, here, &mut findings);
     }
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     Diagnosis {

@@ -215,6 +215,9 @@ enum Command {
     /// Repair this node automatically, and take its backups (baton-maintenance.service)
     #[command(hide = true)]
     Maintain,
+    /// Add the nodes to /etc/hosts if they are missing (before Pacemaker starts)
+    #[command(hide = true)]
+    RestoreHosts,
     /// Run a task of `baton setup` on this node
     #[command(hide = true)]
     CarryOut,
@@ -298,6 +301,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
     match &arguments.command {
         Command::Setup(options) => setup::setup(options),
         Command::Join { node } => join::join(node).map(|()| Health::Fine),
+        Command::RestoreHosts => setup::restore_hosts().map(|()| Health::Fine),
         Command::CarryOut => setup::serve_task().map(|()| Health::Fine),
         Command::Add(options) => setup::add(arguments.resource.as_deref(), options),
         Command::Remove { node, consent, .. } => match node {

@@ -120,6 +120,10 @@ impl Configuration {
         })
     }
 
+    pub(super) fn root(&self) -> &Element {
+        &self.0
+    }
+
     /// The value of an option, Pacemaker's own or one of ours.
     pub(crate) fn option(&self, name: &str) -> Option<&str> {
         let mut sets = self.0.all("cluster_property_set");

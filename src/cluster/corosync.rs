@@ -91,6 +91,15 @@ impl CorosyncConf {
         ids
     }
 
+    /// The addresses on the first link by name; empty unless `baton setup` created this cluster.
+    pub(crate) fn addresses(&self) -> BTreeMap<String, IpAddr> {
+        let with_address = |name: String| {
+            let address = self.value(self.node(&name)?, "ring0_addr")?.parse().ok()?;
+            Some((name, address))
+        };
+        self.node_ids().into_keys().filter_map(with_address).collect()
+    }
+
     /// The configuration of baton's cluster with exactly these members. `token` and `log` apply only to a new one.
     pub(crate) fn with_members(&self, members: &[Member], token: u64, log: &str) -> Result<CorosyncConf> {
         let mut conf = self.clone();

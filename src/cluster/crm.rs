@@ -1,4 +1,4 @@
-//! Pacemaker configuration as typed objects, written in crmsh syntax.
+//! Pacemaker configuration as typed objects, and in crmsh syntax for people to read.
 
 use std::fmt;
 
@@ -47,15 +47,54 @@ pub(crate) enum Object {
         resource: String,
         node: String,
     },
-    /// Adds a score for a resource on the nodes whose attributes match the condition.
+    /// Adds a score for a resource on the nodes whose attributes match one of the conditions.
     Rule {
         id: String,
         resource: String,
         score: String,
-        condition: String,
+        any_of: Vec<Condition>,
     },
     Properties(Pairs),
     ResourceDefaults(Pairs),
+}
+
+/// A test of a node attribute.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Condition {
+    pub(super) attribute: String,
+    pub(super) operation: String,
+    pub(super) value: Option<String>,
+}
+
+impl Condition {
+    fn new(attribute: &str, operation: &str, value: Option<String>) -> Condition {
+        Condition {
+            attribute: attribute.to_owned(),
+            operation: operation.to_owned(),
+            value,
+        }
+    }
+
+    pub(crate) fn equals(attribute: &str, value: u32) -> Condition {
+        Condition::new(attribute, "eq", Some(value.to_string()))
+    }
+
+    /// One of these holds unless the attribute is 1.
+    pub(crate) fn unless_set(attribute: &str) -> Vec<Condition> {
+        vec![
+            Condition::new(attribute, "not_defined", None),
+            Condition::new(attribute, "ne", Some("1".to_owned())),
+        ]
+    }
+}
+
+impl fmt::Display for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.value {
+            Some(value) => write!(f, "{} {} {value}", self.attribute, self.operation),
+            None => write!(f, "{} {}", self.operation, self.attribute),
+        }
+    }
 }
 
 /// Times are in seconds.
@@ -112,8 +151,11 @@ impl fmt::Display for Object {
                 id,
                 resource,
                 score,
-                condition,
-            } => write!(f, "location {id} {resource} rule {score}: {condition}"),
+                any_of,
+            } => {
+                let conditions = Vec::from_iter(any_of.iter().map(Condition::to_string));
+                write!(f, "location {id} {resource} rule {score}: {}", conditions.join(" or "))
+            }
             Object::Properties(pairs) => f.write_str(&list("property", pairs)),
             Object::ResourceDefaults(pairs) => f.write_str(&list("rsc_defaults", pairs)),
         }

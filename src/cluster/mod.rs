@@ -4,6 +4,8 @@
 
 pub(crate) mod addresses;
 mod attributes;
+pub(crate) mod cib_elements;
+pub(crate) mod cib_patch;
 pub(crate) mod configuration;
 pub(crate) mod corosync;
 pub(crate) mod crm;
@@ -12,6 +14,7 @@ pub(crate) mod fencing;
 pub(crate) mod preference;
 mod published;
 pub(crate) mod readers;
+pub(crate) mod shell;
 pub(crate) mod status;
 pub(crate) mod timeline;
 mod tools;

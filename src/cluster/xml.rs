@@ -1,7 +1,9 @@
 //! A small XML document as a tree. What Pacemaker prints has a few hundred elements, and a tree reads better than events.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
+use quick_xml::escape::escape;
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
 
@@ -12,7 +14,44 @@ pub(crate) struct Element {
     pub(crate) children: Vec<Element>,
 }
 
+/// One element per line. The width of the format is the indentation.
+impl fmt::Display for Element {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let indent = f.width().unwrap_or(0);
+        write!(f, "{:indent$}<{}", "", self.name)?;
+        for (name, value) in &self.attributes {
+            write!(f, " {name}=\"{}\"", escape(value))?;
+        }
+        if self.children.is_empty() {
+            return f.write_str("/>");
+        }
+        f.write_str(">\n")?;
+        for child in &self.children {
+            writeln!(f, "{child:0$}", indent + 2)?;
+        }
+        write!(f, "{:indent$}</{}>", "", self.name)
+    }
+}
+
 impl Element {
+    pub(crate) fn new(name: &str, attributes: &[(&str, &str)]) -> Element {
+        let mut element = Element {
+            name: name.to_owned(),
+            ..Element::default()
+        };
+        attributes.iter().for_each(|(name, value)| element.set(name, value));
+        element
+    }
+
+    pub(crate) fn containing(self, children: Vec<Element>) -> Element {
+        Element { children, ..self }
+    }
+
+    pub(crate) fn set(&mut self, name: &str, value: &str) {
+        self.attributes.retain(|(known, _)| known != name);
+        self.attributes.push((name.to_owned(), value.to_owned()));
+    }
+
     /// The root element of a document.
     ///
     /// # Errors

@@ -9,6 +9,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use super::host_firewall::network as parse_network;
 use crate::error::Result;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
@@ -61,12 +62,6 @@ impl Firewall {
             self.port
         )
     }
-}
-
-/// A network, or a single address.
-pub(crate) fn parse_network(text: &str) -> Option<IpNet> {
-    let network = text.parse().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
-    network.ok().as_ref().map(IpNet::trunc)
 }
 
 /// The clients that existing rules accept.

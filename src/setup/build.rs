@@ -204,7 +204,7 @@ fn probe(session: &Session, layout: &mut Layout<'_>) -> Result<Vec<Problem>> {
     }
     if !layout.nodes.iter().all(|node| node.in_cluster) {
         for link in [Link::First, Link::Second] {
-            problems.extend(session.blocked_ports(layout.spec, link, &layout.members, layout.server.port)?);
+            problems.extend(session.blocked_ports(layout, link)?);
         }
     }
     Ok(problems)

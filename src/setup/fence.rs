@@ -210,7 +210,7 @@ pub(crate) fn read_file(path: &Path) -> Result<Vec<FenceDevice>> {
     Ok(devices)
 }
 
-/// Hides these devices' secrets in a message: crmsh quotes the input that it rejects.
+/// Hides these devices' secrets in a message: an agent may quote the input that it rejects.
 pub(crate) fn redact(message: &str, devices: &[FenceDevice]) -> String {
     let options = devices.iter().flat_map(|device| &device.options);
     Scrubber::of_fence_options(options.cloned()).hide_values(message)

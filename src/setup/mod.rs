@@ -24,6 +24,7 @@ mod task;
 mod timing;
 mod vips;
 
+pub(crate) use apply::host::restore_hosts;
 pub(crate) use build::{add, setup};
 pub(crate) use distribute::{apply_config, renew_certificates};
 pub(crate) use monitoring::{remove_alerts, set_alerts};

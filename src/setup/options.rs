@@ -18,6 +18,7 @@ use super::timing::Timing;
 use super::vips::Vips;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::Pairs;
+use crate::cluster::shell::Shell;
 use crate::cluster::topology::Topology;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result};
@@ -212,7 +213,10 @@ impl SetupOptions {
         let Resource { id, top, .. } = &context.resource;
         let refuse = |why: String| Err(Error::State(format!("{why}. Nothing was changed")));
         let Some(primary) = context.primary() else {
-            return refuse(format!("{id} is not promoted on any node: crm resource start {top}"));
+            return refuse(format!(
+                "{id} is not promoted on any node: {}",
+                Shell::of_this_node().start(top)
+            ));
         };
         let nodes = context.nodes();
         nodes.iter().try_for_each(|node| context.require_service(node))?;
@@ -270,7 +274,7 @@ impl CommonOptions {
         nodes.extend(witness.clone());
         let nodes = Vec::from_iter(nodes.iter().map(|node| names.host_name(node)));
         for (at, name) in nodes.iter().enumerate() {
-            // Names end up in XPath expressions and crmsh commands.
+            // Names end up in XPath expressions and IDs.
             let is_plain = name
                 .bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));

@@ -6,6 +6,7 @@ use super::plan::change::Change;
 use super::plan::step::{Phase, Step};
 use super::session::Session;
 use super::timing::{CLUSTER_OPTIONS, Timeouts, Timing};
+use crate::cluster::cib_patch;
 use crate::cluster::configuration::Resource;
 use crate::cluster::corosync::{self, CorosyncConf};
 use crate::context::ClusterContext;
@@ -21,8 +22,9 @@ pub(crate) fn change_timing(context: &mut ClusterContext, timing: Timing, yes: b
     if context.has_watchdogs() && Timing::of_watchdogs(context).timeouts().watchdog < timeouts.watchdog {
         return Err(Error::State(format!(
             "this profile needs watchdogs of {} s, or they reset a node that Corosync still waits for. Raise \
-             SBD_WATCHDOG_TIMEOUT on each node and reboot it, after: crm_attribute --name stonith-watchdog-timeout --update {}",
+             SBD_WATCHDOG_TIMEOUT on each node and reboot it, after: crm_attribute --name {} --update {}",
             timeouts.watchdog,
+            cib_patch::option_names(&context.configuration, "stonith-watchdog-timeout")[0],
             timing.watchdog_fencing()
         )));
     }

@@ -9,9 +9,9 @@ use super::facts::node::{NodeFacts, Query};
 use super::facts::ports::{self, Link, PortProbe};
 use super::fence;
 use super::names::{self, Names};
+use super::plan::layout::Layout;
 use super::spec::ClusterSpec;
 use super::task::{self, COMMAND_LOCK, Task};
-use crate::cluster::corosync::Member;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::problems::Problem;
@@ -155,14 +155,8 @@ impl Session {
         at_once(&self.nodes, check).concat()
     }
 
-    pub(crate) fn blocked_ports(
-        &self,
-        spec: &ClusterSpec,
-        link: Link,
-        members: &[Member],
-        port: u16,
-    ) -> Result<Vec<Problem>> {
-        let members = &link.members(members);
+    pub(crate) fn blocked_ports(&self, layout: &Layout<'_>, link: Link) -> Result<Vec<Problem>> {
+        let (spec, port, members) = (layout.spec, layout.server.port, &link.members(&layout.members));
         let mut problems = Vec::new();
         for duration in PROBE_DURATIONS {
             let reports = at_once(members, |member| {
@@ -171,7 +165,8 @@ impl Session {
                     &Task::ProbePorts(PortProbe::new(spec, link, member, members, port, duration)),
                 )
             });
-            problems = ports::blocked(link, members, &reports.into_iter().collect::<Result<Vec<_>>>()?);
+            let reports = reports.into_iter().collect::<Result<Vec<_>>>()?;
+            problems = ports::blocked(link, members, &reports, |node| layout.openings(node));
             if problems.is_empty() {
                 break;
             }

@@ -81,7 +81,7 @@ impl Timing {
 
     /// The profile of a cluster's watchdogs. A new node's must match the time that the others wait for it.
     pub(crate) fn of_watchdogs(context: &ClusterContext) -> Timing {
-        let names = ["stonith-watchdog-timeout", "fencing-watchdog-timeout"];
+        let names = ["fencing-watchdog-timeout", "stonith-watchdog-timeout"];
         match names.iter().find_map(|name| context.configuration.option(name)) {
             Some(timeout) if timeout == Timing::Production.watchdog_fencing() => Timing::Production,
             _ => Timing::Fast,

@@ -6,6 +6,7 @@ use ipnet::IpNet;
 
 use crate::cluster::configuration::Resource;
 use crate::cluster::readers;
+use crate::cluster::shell::Shell;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health;
@@ -117,7 +118,8 @@ impl Vips {
         } else if let Some((id, vip)) = self.primary.current.first() {
             return Err(Error::State(format!(
                 "--without-address is given, but this cluster has a virtual IP: pass --address {vip} to keep it, or remove it \
-                 first: crm resource stop {id} && crm_resource --wait && crm configure delete {id}"
+                 first: {}",
+                Shell::of_this_node().delete_resource(id)
             )));
         }
         if let Some(text) = reader_address {

@@ -11,12 +11,12 @@ const DAY: i64 = 24 * 60 * 60;
 const WARNING_DAYS: i64 = 60;
 
 /// Replicas verify the chain whenever they have a CA file. `replication_ssl_verify` adds the host name.
-pub(super) fn unverified(resource: &Resource) -> Option<Finding> {
+pub(super) fn unverified(resource: &Resource, distribution: Distribution) -> Option<Finding> {
     let get = |name: &str| resource.parameters.get(name).filter(|value| !value.is_empty());
     if !is_true(get("replication_ssl")?) || verifies_host_name(resource) || get("replication_ssl_ca").is_some() {
         return None;
     }
-    let ca = format!("{}/ca.pem", Distribution::of_this_node().conventions().config_directory);
+    let ca = format!("{}/ca.pem", distribution.conventions().config_directory);
     let text = format!(
         "replication is encrypted, but replicas do not verify the primary's TLS certificate. Unless one private CA has \
                 signed the certificates of all servers, issue new ones as in docs/security.md. Copy the CA's certificate to \
@@ -96,7 +96,11 @@ mod tests {
                     .parameters
                     .insert(format!("replication_ssl{suffix}"), value.to_owned());
             }
-            assert_eq!(unverified(&resource).is_some(), is_reported, "{ssl} {verify} {ca}");
+            assert_eq!(
+                unverified(&resource, Distribution::Debian).is_some(),
+                is_reported,
+                "{ssl} {verify} {ca}"
+            );
         }
     }
 

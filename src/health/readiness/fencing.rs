@@ -95,7 +95,7 @@ fn attempts(history: &Element) -> Vec<Attempt> {
 
 pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     let (context, option) = (seen.context, |name: &str| seen.context.configuration.option(name));
-    // The first is the name since Pacemaker 3.0.3; the others still count.
+    // The first is the name since Pacemaker 3.0.2; the others still count.
     let switch = ["fencing-enabled", "stonith-enabled"];
     if let Some(name) = switch.into_iter().find(|name| option(name) == Some("false")) {
         let text = "fencing is disabled: after a network partition, nothing prevents each side from having its own \
@@ -124,13 +124,14 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         let nodes = fencing.devices.iter();
         let nodes = nodes.filter(|(_, able)| !able.is_empty() || !context.has_watchdogs());
         let nodes = nodes.filter_map(|(node, able)| {
-            fencing_levels::unusable(&context.configuration, node, able).or_else(|| target(fencing, node, able))
+            fencing_levels::unusable(&context.configuration, node, able, seen.shell)
+                .or_else(|| target(fencing, node, able))
         });
         let unproven = devices.iter().filter_map(|device| unproven(context, fencing, device));
         // A person is no device that could be tried.
         nodes.chain(unproven.filter(move |_| !people))
     });
-    let unused = fencing_levels::unused_check(&context.configuration);
+    let unused = fencing_levels::unused_check(&context.configuration, seen.shell);
     stopped.chain(unused).chain(known).collect()
 }
 

@@ -4,14 +4,13 @@ use super::Seen;
 use super::finding::Finding;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::fencing;
+use crate::cluster::shell::Shell;
 use crate::code::Code;
 use crate::health::problems::Problem;
 use crate::sys::ping;
 
-const EDIT_LEVELS: &str = "crm configure edit type:fencing_topology";
-
 /// Once a node has levels, Pacemaker uses no other device for it. `devices` are those that can fence the node.
-pub(super) fn unusable(cib: &Configuration, node: &str, devices: &[String]) -> Option<Finding> {
+pub(super) fn unusable(cib: &Configuration, node: &str, devices: &[String], shell: Shell) -> Option<Finding> {
     let mut levels = fencing::levels(cib);
     levels.retain(|level| level.target == node);
     let is_usable = |level: &fencing::Level| level.devices.iter().all(|device| devices.contains(device));
@@ -22,17 +21,17 @@ pub(super) fn unusable(cib: &Configuration, node: &str, devices: &[String]) -> O
         "{node} cannot be fenced: none of its fencing levels has a device that can fence it. Add a level with {}:",
         devices.join(" or ")
     );
-    Some(Finding::critical(Code::CannotFence, text).next(EDIT_LEVELS))
+    Some(Finding::critical(Code::CannotFence, text).next(shell.edit_fencing_levels()))
 }
 
 /// Setup does not add it to levels that an administrator wrote.
-pub(super) fn unused_check(cib: &Configuration) -> Option<Finding> {
+pub(super) fn unused_check(cib: &Configuration, shell: Shell) -> Option<Finding> {
     let (id, _) = fencing::connectivity_check(cib)?;
     if fencing::levels(cib).iter().any(|level| level.devices.contains(&id)) {
         return None;
     }
     let text = format!("{id} has no effect, because it is in no fencing level. Make it level 1 of both nodes:");
-    Some(Finding::degraded(Code::ConnectivityCheck, text).next(EDIT_LEVELS))
+    Some(Finding::degraded(Code::ConnectivityCheck, text).next(shell.edit_fencing_levels()))
 }
 
 pub(super) fn silent_reference(cib: &Configuration) -> Option<Finding> {

@@ -15,10 +15,12 @@ mod settings;
 
 use super::problems::Problem;
 use super::{Health, summary};
+use crate::cluster::shell::Shell;
 use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::mysql::admin::overview::Overview;
+use crate::platform::distribution::Distribution;
 use fencing::Fencing;
 use finding::Finding;
 
@@ -35,6 +37,9 @@ struct Seen<'a> {
     context: &'a ClusterContext,
     overview: Option<&'a Overview>,
     fencing: Option<Fencing>,
+    /// Of the node that prints the advice.
+    shell: Shell,
+    distribution: Distribution,
 }
 
 /// Adds the findings about the whole cluster to those of the nodes' local checks. Returns the advice.
@@ -42,6 +47,7 @@ pub(crate) fn check(
     context: &ClusterContext,
     overview: &Result<Overview>,
     fencing: Option<Fencing>,
+    (shell, distribution): (Shell, Distribution),
     findings: &mut Vec<Finding>,
 ) -> Vec<Problem> {
     findings.extend(servers::unknown(overview));
@@ -49,6 +55,8 @@ pub(crate) fn check(
         context,
         overview: overview.as_ref().ok(),
         fencing,
+        shell,
+        distribution,
     };
     findings.extend(CHECKS.iter().flat_map(|check| check(&seen)));
     let mut current = seen.overview.map(|it| current(context, it)).unwrap_or_default();

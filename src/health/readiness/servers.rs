@@ -44,7 +44,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
             .filter_map(|one| wrong_clock(&one.node, one.ahead_ms, own_name)),
     );
     let resource = &seen.context.resource;
-    found.extend(certificates::unverified(resource));
+    found.extend(certificates::unverified(resource, seen.distribution));
     found.extend(settings::check(&examined));
     found.extend(events::check(&resource.id, overview, &examined));
     found.extend(examined.iter().filter_map(|one| certificates::check(resource, one)));

@@ -97,6 +97,8 @@ fn attempt(target: &str, successful: bool, at: &str) -> Attempt {
 fn examine(cib: &str, votes: Votes, fencing: Fencing) -> Vec<Finding> {
     let context = context(cib, votes);
     let seen = Seen {
+        shell: Shell::Crmsh,
+        distribution: Distribution::Debian,
         context: &context,
         overview: None,
         fencing: Some(fencing),
@@ -127,6 +129,8 @@ fn the_example_has_no_mistake() {
 fn a_missing_fallback_device_and_a_missing_connectivity_check_get_advice() {
     let advice = |cib: &str, two_node, fencing| {
         let seen = Seen {
+            shell: Shell::Crmsh,
+            distribution: Distribution::Debian,
             context: &context(cib, Votes { two_node, ..THREE }),
             overview: None,
             fencing: Some(fencing),

@@ -2,6 +2,7 @@
 
 use crate::cluster::configuration::PROMOTED;
 use crate::cluster::preference::Preference;
+use crate::cluster::shell::Shell;
 use crate::context::ClusterContext;
 use crate::health::failover::Candidate;
 use crate::mysql::admin::overview::{Access, Overview, Series};
@@ -23,7 +24,8 @@ pub(super) fn obstacle(
     }
     if let Some(id) = forbidding_constraint(context, node) {
         return Some(format!(
-            "the constraint {id} forbids that (to remove it: crm configure delete {id})"
+            "the constraint {id} forbids that (to remove it: {})",
+            Shell::of_this_node().delete_constraint(id)
         ));
     }
     if let Access::Denied(error) | Access::Failed(_, error) = &member.access {

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::{drill, pacemaker};
+use crate::cluster::shell::Shell;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
@@ -49,7 +50,7 @@ impl Executor<'_> {
             output::say(&format!(
                 "## {number}. {}\n{}\n",
                 heading(step),
-                step.commands().join("\n")
+                step.commands(Shell::of_this_node()).join("\n")
             ));
         }
         output::say("This was a dry run. Nothing was changed.");
@@ -139,7 +140,7 @@ impl Executor<'_> {
         output::say_painted(Colour::Red, &fence::redact(message, self.devices));
         if step.phase == Phase::Removal {
             output::say("Fix this error and rerun the command. If it refuses, finish this step by hand:");
-            output::say(&step.commands().join("\n"));
+            output::say(&step.commands(Shell::of_this_node()).join("\n"));
         } else if step.phase == Phase::Completion || matches!(failure, Failure::Unknown(_)) {
             output::say("Fix this error and rerun the command: it resumes from here.");
         } else {
@@ -243,7 +244,9 @@ pub(crate) fn confirm_and_run(
 fn remaining_rollback(node: &str, journal: Result<Vec<Change>>) -> String {
     match journal {
         Ok(changes) if changes.is_empty() => format!("### {node} has nothing left to roll back."),
-        Ok(changes) => Step::on("", Phase::Completion, node, changes).commands().join("\n"),
+        Ok(changes) => Step::on("", Phase::Completion, node, changes)
+            .commands(Shell::of_this_node())
+            .join("\n"),
         Err(_) => {
             format!("### {node} does not respond, and may have changes left. Rerun the command when it responds.")
         }

@@ -2,7 +2,7 @@
 
 use quick_xml::escape::escape;
 
-use super::pacemaker;
+use super::{configure, pacemaker};
 use crate::cluster::fencing::{self, Level};
 use crate::context::ClusterContext;
 use crate::error::Result;
@@ -35,7 +35,7 @@ pub(super) fn update() -> Result<()> {
         && !has_manual
         && check.is_none()
     {
-        pacemaker::load(&[fencing_resources::connectivity_check(ip)])?;
+        configure::load(&[fencing_resources::connectivity_check(ip)])?;
         check = Some(fencing_resources::CONNECTIVITY_CHECK.to_owned());
     }
     let used_check = check.as_deref().filter(|_| has_race);
@@ -68,7 +68,7 @@ fn devices_in_order(context: &ClusterContext) -> Result<Vec<(String, FenceDevice
     }
     if context.has_watchdogs() && !devices.is_empty() {
         if watchdog.is_none() {
-            pacemaker::load(&[fencing_resources::watchdog()])?;
+            configure::load(&[fencing_resources::watchdog()])?;
         }
         let for_all_nodes = FenceDevice {
             agent: fencing::WATCHDOG_AGENT.to_owned(),

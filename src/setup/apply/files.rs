@@ -1,18 +1,15 @@
 //! Writes the files and directories of a plan on this node.
 
 use std::fs::{OpenOptions, Permissions};
-use std::io::Write;
-use std::net::IpAddr;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown, symlink};
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::OFlag;
 
 use crate::error::{Error, Result};
+use crate::platform::selinux;
 use crate::setup::facts::server_files::{Directory, File, Owner};
 use crate::sys::files;
-
-const HOSTS: &str = "/etc/hosts";
 
 /// The owner and the mode are set through the open file, because the directory may belong to the server's user.
 pub(super) fn write(file: &File) -> Result<()> {
@@ -31,7 +28,8 @@ fn set_access(path: &Path, owner: Owner, mode: u32) -> Result<()> {
     let opened = OpenOptions::new().read(true).custom_flags(flags).open(path);
     opened
         .and_then(set)
-        .map_err(|error| Error::file("cannot set the owner and mode of", path, error))
+        .map_err(|error| Error::file("cannot set the owner and mode of", path, error))?;
+    selinux::label(path)
 }
 
 /// Where a replaced file is kept: it may be the key to this node's previous data.
@@ -71,18 +69,7 @@ pub(super) fn create_directory(Directory { path, mode, owner }: &Directory) -> R
 }
 
 pub(super) fn link(path: &Path, target: &Path) -> Result<()> {
+    files::create_parent(path)?;
     files::remove(path)?;
     symlink(target, path).map_err(|error| Error::file("cannot create the link", path, error))
-}
-
-/// Appends in place, because the file may be a mount point.
-pub(super) fn add_host(ip: IpAddr, name: &str) -> Result<()> {
-    let (path, line) = (Path::new(HOSTS), format!("{ip} {name}"));
-    let text = String::from_utf8_lossy(&files::read(path)?.unwrap_or_default()).into_owned();
-    if text.lines().any(|known| known == line) {
-        return Ok(());
-    }
-    let separator = if text.ends_with('\n') { "" } else { "\n" };
-    let appended = files::append_regular(path).and_then(|mut file| writeln!(file, "{separator}{line}"));
-    appended.map_err(|error| Error::file("cannot write", path, error))
 }

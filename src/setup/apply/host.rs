@@ -7,7 +7,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::files as written;
-use super::{fencing_levels, first_election, pacemaker, restored};
+use super::{configure, fencing_levels, first_election, pacemaker, restored};
 use crate::alerts::store::ledger_file;
 use crate::cluster::{corosync, readers};
 use crate::error::{Error, Result};
@@ -17,7 +17,7 @@ use crate::mysql::admin::tuning::Tuning;
 use crate::mysql::dual_primary::record;
 use crate::operations::{peer, standby};
 use crate::platform::systemd::{self, Verb};
-use crate::platform::{dnf, firewall, install, interfaces, package_manager, sbd};
+use crate::platform::{apparmor, dnf, firewall, hosts, install, interfaces, package_manager, sbd, selinux};
 use crate::setup::facts::node::{corosync_conf, has_complete_data};
 use crate::setup::plan::change::{CIB_DIRECTORY, Change, READ_ONLY};
 use crate::setup::plan::resources;
@@ -38,8 +38,10 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::WriteFile(file) => written::write(file).and_then(|()| reload(&file.path)),
         Change::CopyFile(file) => written::copy(file).and_then(|()| reload(&file.path)),
         Change::CreateDirectories(directories) => directories.iter().try_for_each(written::create_directory),
-        Change::Link(path, target) => written::link(path, target),
-        Change::AddHost(ip, name) => written::add_host(*ip, name),
+        Change::Link(path, target) => written::link(path, target).and_then(|()| reload(path)),
+        Change::AddHost(ip, name) => hosts::add(*ip, name),
+        Change::EditFirewall(edit, openings) => openings.iter().try_for_each(|it| it.apply(*edit)),
+        Change::ImportSelinuxRules(rules) => selinux::import(rules),
         Change::RemoveFile(path) => files::remove(path).and_then(|()| reload(path)),
         Change::Units(verb, units) => verb.apply(units),
         Change::DisableObserver if systemd::is_active(systemd::SERVE) => Verb::Disable.apply(&[systemd::OBSERVER]),
@@ -72,9 +74,9 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::LeaveCluster => leave_cluster(),
         Change::StageCorosyncConf(text) => files::install(Path::new(corosync::FILE), text.as_bytes(), 0o644),
         Change::AwaitMembers(nodes) => pacemaker::await_members(nodes).and_then(|()| first_election::restore_default()),
-        Change::Validate(configuration) => pacemaker::validate(configuration),
-        Change::Configure(configuration) => pacemaker::load(configuration),
-        Change::Ban(node) => pacemaker::load(&[resources::ban(node)]),
+        Change::Validate(configuration) => configure::validate(configuration),
+        Change::Configure(configuration) => configure::load(configuration),
+        Change::Ban(node) => configure::load(&[resources::ban(node)]),
         Change::Unban(node) => pacemaker::unban(node),
         Change::Standby(node) => pacemaker::standby(node, &["--update", "on"]),
         Change::Unstandby(node) => pacemaker::standby(node, &["--delete"]),
@@ -91,13 +93,17 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::EnableReaderAttribute => readers::recheck(resource),
         Change::AwaitVips => pacemaker::await_vips(),
         Change::StartDatabase { configuration, .. } | Change::ReplaceClone(_, configuration) => {
-            pacemaker::load(configuration).and_then(|()| pacemaker::await_promotion())
+            configure::load(configuration).and_then(|()| pacemaker::await_promotion())
         }
         Change::DeleteResources => pacemaker::delete_resources(),
         Change::SaveClone(id) => pacemaker::save_clone(id),
         Change::StopClone(id) => pacemaker::stop_clone(id),
         Change::RestoreClone(id) => pacemaker::restore_clone(id),
     }
+}
+
+pub(crate) fn restore_hosts() -> Result<()> {
+    hosts::restore(&corosync_conf()?.addresses())
 }
 
 fn run(command: &Command) -> Result<()> {
@@ -131,6 +137,8 @@ fn add_vip(vip: IpNet) -> Result<()> {
 fn reload(path: &Path) -> Result<()> {
     if path.starts_with("/etc/systemd") {
         systemd::reload()
+    } else if path.starts_with(apparmor::DIRECTORY) {
+        apparmor::reload()
     } else if path == Path::new(firewall::RULES) {
         firewall::reload()
     } else if path == Path::new(corosync::FILE) && process::named("corosync").is_some() {

@@ -16,6 +16,7 @@ use crate::format::{self, Defect};
 use crate::mysql::admin::provision::{self, SavedReplication};
 use crate::mysql::admin::tuning;
 use crate::output;
+use crate::platform::host_firewall::Edit;
 use crate::setup::facts::node::corosync_conf;
 use crate::setup::facts::server_files::{File, Owner};
 use crate::setup::plan::change::Change;
@@ -72,7 +73,8 @@ pub(crate) fn roll_back() -> Result<()> {
 /// The changes that restore the present state after `change`, in order.
 fn undo(change: &Change) -> Result<Vec<Change>> {
     Ok(match change {
-        Change::WriteFile(File { path, .. }) | Change::RemoveFile(path) => vec![restore(path)?],
+        Change::WriteFile(File { path, .. }) | Change::RemoveFile(path) | Change::Link(path, _) => vec![restore(path)?],
+        Change::EditFirewall(Edit::Add, openings) => vec![Change::EditFirewall(Edit::Delete, openings.clone())],
         Change::CopyFile(file) if needs_backup(file) => {
             vec![restore(&file.path)?, Change::RemoveFile(backup_of(&file.path))]
         }
@@ -104,7 +106,7 @@ fn undo(change: &Change) -> Result<Vec<Change>> {
             .collect(),
         Change::StopClone(id) => vec![Change::RestoreClone(id.clone())],
         Change::ReplaceClone(id, _) => vec![Change::StopClone(id.clone())],
-        // Packages, repositories, directories and lines in /etc/hosts stay. The other changes only check something, or come after the commit.
+        // Packages, repositories, SELinux rules, directories and lines in /etc/hosts stay. The other changes only check something, or come after the commit.
         _ => Vec::new(),
     })
 }

@@ -8,7 +8,6 @@ use quick_xml::escape::escape;
 
 use crate::cluster::Tools;
 use crate::cluster::configuration::{Configuration, Resource};
-use crate::cluster::crm::{self, Object};
 use crate::cluster::fencing::FENCING_DELAY;
 use crate::cluster::status::Status;
 use crate::context::{ClusterContext, PATIENT, database_names};
@@ -24,12 +23,9 @@ use crate::setup::fence::FenceDevice;
 use crate::setup::plan::change::ADOPTED_RESOURCE;
 use crate::setup::spec::ban_id;
 use crate::setup::timing::UNKNOWN_DEVICE_DELAY;
-use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{files, process};
 
-/// A copy of the CIB, which may contain the password of a fence device. It is in memory, and only root can read it.
-const TRIAL_CIB: &str = "/run/baton/setup.xml";
 const TOOL_LIMIT: Duration = Duration::from_secs(120);
 /// Pacemaker may wait 20 s for an existing coordinator.
 const JOIN_LIMIT: Duration = Duration::from_secs(120);
@@ -50,7 +46,7 @@ fn clone_context(id: &str) -> Result<ClusterContext> {
     })
 }
 
-fn tools() -> Tools {
+pub(super) fn tools() -> Tools {
     Tools::new(Env::from_process().sbin_dir(), Deadline::after(TOOL_LIMIT))
 }
 
@@ -139,35 +135,6 @@ pub(super) fn await_members(nodes: &[String]) -> Result<()> {
         run("crm_node", &["--force", "--remove", &node.name])?;
     }
     Ok(())
-}
-
-/// Adds these objects to the CIB, or replaces those with the same IDs.
-pub(super) fn load(configuration: &[Object]) -> Result<()> {
-    crmsh(Command::new("crm"), configuration)
-}
-
-/// Loads the objects into a copy of the CIB: crmsh rejects parameters that an agent does not know.
-pub(super) fn validate(configuration: &[Object]) -> Result<()> {
-    if configuration.is_empty() {
-        return Ok(());
-    }
-    files::replace(Path::new(TRIAL_CIB), run("cibadmin", &["--query"])?.as_bytes())?;
-    let result = crmsh(Command::new("crm").variable("CIB_file", TRIAL_CIB), configuration);
-    files::remove(Path::new(TRIAL_CIB))?;
-    result
-}
-
-fn crmsh(crm: Command, configuration: &[Object]) -> Result<()> {
-    let load = crm.args(["configure", "load", "update", "-"]);
-    let output = load.run_with(crm::script(configuration).as_bytes(), Deadline::after(TOOL_LIMIT))?;
-    if output.status.success() {
-        return Ok(());
-    }
-    Err(Error::State(format!(
-        "crmsh rejected the configuration ({}): {}",
-        output.status,
-        output.stderr.trim()
-    )))
 }
 
 /// Waits until clients can write to this node, through the virtual IP if there is one.

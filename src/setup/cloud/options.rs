@@ -9,6 +9,7 @@ use ipnet::IpNet;
 use super::spec::{CloudSpec, FENCE_TOKEN_FILE, TOKEN_FILE, provider};
 use crate::cloud::{self, Account, AddressPlacement, Cloud, Token};
 use crate::cluster::configuration::Resource;
+use crate::cluster::shell::Shell;
 use crate::context::ClusterContext;
 use crate::error::{During, Error, Result};
 use crate::setup::fence::FenceDevice;
@@ -235,7 +236,8 @@ fn require_own_resources(spec: &ClusterSpec) -> Result<()> {
     let mut current = spec.vips.primary.current.iter().chain(&spec.vips.reader.current);
     match current.find(|(id, _)| id != VIP_RESOURCE && id != READER_RESOURCE) {
         Some((id, _)) => Err(Error::State(format!(
-            "the virtual IP {id} was not created by setup: change its cloud parameters with `crm configure edit {id}`"
+            "the virtual IP {id} was not created by setup: change its cloud parameters with `{}`",
+            Shell::of_this_node().change_parameters(id)
         ))),
         None => Ok(()),
     }

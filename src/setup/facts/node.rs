@@ -15,13 +15,14 @@ use crate::error::Result;
 use crate::floating_ip;
 use crate::mysql::admin::provision::{self, AdminLogin, Installed, Room, ServerSettings};
 use crate::platform::firewall::{self, Clients};
+use crate::platform::host_firewall::HostFirewall;
 use crate::platform::network_config::{self, AT_BOOT, BY_KEEPALIVED, Place};
 use crate::platform::packages::Packages;
 use crate::platform::sbd::{self, Watchdog};
 use crate::platform::{install, interfaces, package_manager, systemd};
 use crate::setup::names::lookup;
 use crate::setup::spec::ban_id;
-use crate::sys::{clock, files, process};
+use crate::sys::{clock, files, process, resolve};
 
 const LOOKUP_LIMIT: Duration = Duration::from_secs(5);
 
@@ -68,6 +69,8 @@ pub(crate) struct NodeFacts {
     pub(crate) missing_fence_agents: Vec<String>,
     /// How it resolves the node names.
     pub(crate) peers: BTreeMap<String, IpAddr>,
+    /// The node names that it resolves only through DNS.
+    pub(crate) peers_in_dns: Vec<String>,
     /// Its addresses in the families of the virtual IPs; all of them in a cluster without one.
     pub(crate) addresses: Vec<IpNet>,
     /// Its address in the network of the second link.
@@ -82,6 +85,9 @@ pub(crate) struct NodeFacts {
     pub(crate) unit_commands: BTreeMap<String, String>,
     /// The clients in baton's firewall rules; none without such rules.
     pub(crate) allowed_clients: Option<Vec<Clients>>,
+    pub(crate) host_firewall: Option<HostFirewall>,
+    /// Why its rules are unknown.
+    pub(crate) firewall_error: Option<String>,
     pub(crate) connected_clients: Vec<IpAddr>,
     pub(crate) watchdog: Watchdog,
     pub(crate) foreign_cluster: Option<String>,
@@ -142,6 +148,12 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
     }
     for node in &query.nodes {
         facts.peers.extend(lookup(node).map(|ip| (node.clone(), ip)));
+    }
+    facts.peers_in_dns = Vec::from_iter(facts.peers.keys().filter(|it| !resolve::is_listed(it)).cloned());
+    let interface = floating_ip::default_interface(Ipv4Addr::UNSPECIFIED.into())?;
+    match HostFirewall::of_this_node(interface.as_deref()) {
+        Ok(firewall) => facts.host_firewall = firewall,
+        Err(error) => facts.firewall_error = Some(error.to_string()),
     }
     gather_addresses(query, &mut facts)?;
     if let Some(server) = &facts.server {

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::corosync::Member;
 use crate::health::problems::Problem;
+use crate::platform::host_firewall::{Opening, Port};
 use crate::setup::spec::ClusterSpec;
 use crate::sys::deadline::Deadline;
 use crate::sys::meeting;
@@ -30,6 +31,18 @@ impl Link {
             Link::First => 5405,
             Link::Second => 5406,
         }
+    }
+
+    /// The ports at which one member must reach another.
+    pub(crate) fn ports(self, spec: &ClusterSpec, from: &Member, to: &Member, database: u16) -> Vec<Port> {
+        let mut ports = Vec::new();
+        if !spec.mode.is_adoption() {
+            ports.push(Port::Udp(self.corosync_port()));
+        }
+        if self == Link::First && !spec.is_witness(&from.name) && !spec.is_witness(&to.name) {
+            ports.extend([database, meeting::PORT].map(Port::Tcp));
+        }
+        ports
     }
 
     /// The members with their addresses on this link; none if the cluster does not have it.
@@ -86,11 +99,8 @@ impl PortProbe {
     ) -> PortProbe {
         let mut targets = Vec::new();
         for to in members.iter().filter(|to| *to != from) {
-            if !spec.mode.is_adoption() {
-                targets.push(SocketAddr::new(to.address, link.corosync_port()));
-            }
-            if link == Link::First && !spec.is_witness(&from.name) && !spec.is_witness(&to.name) {
-                targets.extend([port, meeting::PORT].map(|port| SocketAddr::new(to.address, port)));
+            for Port::Tcp(number) | Port::Udp(number) in link.ports(spec, from, to, port) {
+                targets.push(SocketAddr::new(to.address, number));
             }
         }
         let own = from.address;
@@ -151,8 +161,13 @@ impl PortProbe {
     }
 }
 
-/// `reports` are in the order of `members`.
-pub(crate) fn blocked(link: Link, members: &[Member], reports: &[PortReport]) -> Vec<Problem> {
+/// `reports` are in the order of `members`. What a node's `openings` will admit does not count.
+pub(crate) fn blocked(
+    link: Link,
+    members: &[Member],
+    reports: &[PortReport],
+    openings: impl Fn(&str) -> Vec<Opening>,
+) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (from, sender) in members.iter().zip(reports) {
         for (to, receiver) in members.iter().zip(reports) {
@@ -163,17 +178,23 @@ pub(crate) fn blocked(link: Link, members: &[Member], reports: &[PortReport]) ->
                     Attempt::Accepted => {}
                     Attempt::Sent if receiver.heard.contains(&from.address) => {}
                     Attempt::Sent | Attempt::Refused if !receiver.listened.contains(&port) => {}
-                    _ if port == link.corosync_port() => ports.push(format!("UDP {port}")),
-                    _ => ports.push(format!("TCP {port}")),
+                    _ if port == link.corosync_port() => ports.push(Port::Udp(port)),
+                    _ => ports.push(Port::Tcp(port)),
                 }
             }
+            let planned = openings(&to.name);
+            ports.retain(|port| {
+                !planned
+                    .iter()
+                    .any(|it| it.port == *port && it.from.contains(&from.address))
+            });
             if !ports.is_empty() {
-                let problem = format!("a firewall blocks {} from {}", ports.join(", "), from.name);
-                let fix = format!(
-                    "ufw allow from {}     # on {}, or the equivalent",
-                    from.address, to.name
+                let ports = Vec::from_iter(ports.iter().map(Port::to_string)).join(", ");
+                let problem = format!(
+                    "a firewall blocks {ports} from {} ({}): allow that, on both nodes and in the network between them",
+                    from.name, from.address
                 );
-                problems.push(Problem::on(&to.name, problem, Some(fix)));
+                problems.push(Problem::on(&to.name, problem, Some("nft list ruleset".to_owned())));
             }
         }
     }

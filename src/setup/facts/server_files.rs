@@ -1,4 +1,4 @@
-//! Collects what another node needs to run the same server as this one: option files, unit drop-ins, and the plugins, keys and
+//! Collects what another node needs to run the same server as this one: option files, unit drop-ins, security policy, and the plugins, keys and
 //! directories that they refer to.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Error, Result};
 use crate::mysql::admin::provision::{self, Installed};
 use crate::platform::distribution::is_server_configuration;
-use crate::platform::{package_manager, packages};
+use crate::platform::{apparmor, package_manager, packages, selinux};
 use crate::setup::spec::SERVER_USER;
 use crate::sys::{files, passwd};
 
@@ -34,6 +34,9 @@ pub(crate) struct ServerFiles {
     pub(crate) files: Vec<File>,
     /// The packages of the loaded plugins.
     pub(crate) packages: Vec<String>,
+    /// Symbolic links, each with its target.
+    pub(crate) links: Vec<(PathBuf, PathBuf)>,
+    pub(crate) selinux_rules: Vec<String>,
     /// baton's own option file.
     pub(crate) settings: Option<String>,
 }
@@ -125,8 +128,8 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
         .settings
         .as_ref()
         .map_or("", |settings| settings.variable("plugin_dir"));
-    let mut found = ServerFiles::default();
-    let mut paths = BTreeSet::new();
+    let mut found = security_policy(datadir)?;
+    let mut paths = BTreeSet::from_iter(apparmor::files());
     for place in server.distribution.configuration().into_iter().map(Path::new) {
         paths.extend(place.is_file().then(|| place.to_owned()));
         list(place, &mut paths);
@@ -194,6 +197,18 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
     }
     found.directories = directories(places.union(&paths))?;
     Ok(found)
+}
+
+/// What AppArmor and SELinux need besides files.
+fn security_policy(datadir: &Path) -> Result<ServerFiles> {
+    selinux::require_rule(datadir)?;
+    let selinux_rules = selinux::local_rules()?;
+    Ok(ServerFiles {
+        packages: Vec::from_iter((!selinux_rules.is_empty()).then(|| selinux::TOOLS.to_owned())),
+        links: apparmor::disabling_links(),
+        selinux_rules,
+        ..ServerFiles::default()
+    })
 }
 
 /// Adds the files below a directory.

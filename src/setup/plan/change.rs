@@ -9,9 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::resources;
 use crate::cluster::corosync;
 use crate::cluster::crm::{self, Object};
+use crate::cluster::shell::Shell;
 use crate::mysql::admin::provision::{AdminLogin, Parameters, SavedReplication};
-use crate::mysql::admin::tuning;
 use crate::platform::distribution::{Distribution, is_cluster_ca, is_server_configuration};
+use crate::platform::host_firewall::{Edit, Opening};
 use crate::platform::package_manager::{self, BatonPackage};
 use crate::platform::systemd::{self, Verb};
 use crate::platform::{dnf, install};
@@ -43,6 +44,8 @@ pub(crate) enum Change {
     Link(PathBuf, PathBuf),
     /// Adds a line to /etc/hosts.
     AddHost(IpAddr, String),
+    EditFirewall(Edit, Vec<Opening>),
+    ImportSelinuxRules(Vec<String>),
     Units(Verb, Vec<String>),
     /// Disables the observer, and stops it unless `baton serve` needs it.
     DisableObserver,
@@ -185,6 +188,8 @@ impl Change {
                 format!("write {}", file.path.display())
             }
             Change::AddHost(ip, name) => format!("add \"{ip} {name}\" to /etc/hosts"),
+            Change::EditFirewall(Edit::Add, openings) => admitted(openings)?,
+            Change::ImportSelinuxRules(_) => "add the primary's SELinux rules for the server".to_owned(),
             Change::CreateAdmin(..) => format!("create the user {ADMIN_USER}"),
             Change::WriteAccountScript(_) => format!("write {ACCOUNT_SCRIPT}"),
             Change::RemoveStaticVip(vip, path) => format!("comment out {vip} in {}", path.display()),
@@ -206,7 +211,7 @@ impl Change {
     }
 
     /// The equivalent shell commands for `--dry-run`, without secrets.
-    pub(crate) fn commands(&self) -> String {
+    pub(crate) fn commands(&self, shell: Shell) -> String {
         match self {
             Change::InstallBaton => format!(
                 "# Unless they exist: {}, {}, {}",
@@ -228,15 +233,14 @@ impl Change {
             Change::CreateDirectories(directories) => mkdir(directories),
             Change::Link(path, target) => format!("ln -sf {} {}", target.display(), path.display()),
             Change::AddHost(ip, name) => format!("echo '{ip} {name}' >>/etc/hosts"),
+            Change::EditFirewall(edit, all) => Vec::from_iter(all.iter().map(|it| it.shell_command(*edit))).join("\n"),
+            Change::ImportSelinuxRules(rules) => with_input("semanage import", &rules.join("\n")),
             Change::ValidateOptions(_) => "# Let the server check its option files.".to_owned(),
             Change::ReloadCertificate(_) => "# Make the server reload its certificate.".to_owned(),
             Change::SaveReplication(_) => "# Save the replication source and read_only, for a rollback.".to_owned(),
             Change::RestoreReplication(_) => "# Restore the earlier replication source and read_only.".to_owned(),
             Change::DropAdmin(_) => format!("# DROP USER {ADMIN_USER}@localhost"),
-            Change::Tune => format!(
-                "# {}: parallel replication, unless you have set it",
-                tuning::file().display()
-            ),
+            Change::Tune => "# Write 00-baton-defaults.cnf: parallel replication, unless you have set it.".to_owned(),
             Change::AwaitData(_) => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
             Change::ResetCluster => reset_commands(),
             Change::ShortenFirstElection => "# Set dc-deadtime=2s until the nodes are online.".to_owned(),
@@ -246,9 +250,9 @@ impl Change {
             Change::Validate(_) => "# Load the resources into a copy of the CIB.".to_owned(),
             Change::Configure(configuration)
             | Change::StartDatabase { configuration, .. }
-            | Change::ReplaceClone(_, configuration) => load(configuration),
-            Change::Ban(node) => load(&[resources::ban(node)]),
-            Change::Unban(node) => format!("crm configure delete {}     # if it exists", ban_id(node)),
+            | Change::ReplaceClone(_, configuration) => load(shell, configuration),
+            Change::Ban(node) => load(shell, &[resources::ban(node)]),
+            Change::Unban(node) => format!("{}     # if it exists", shell.delete_constraint(&ban_id(node))),
             Change::Standby(node) | Change::StopDatabase(node) => standby(node, "--update on"),
             Change::Resize(_) => "# Adjust clone-max and priority-fencing-delay to the number of nodes.".to_owned(),
             Change::RemoveManualFencing => "# Delete the fence device with backend=manual, if there is one.".to_owned(),
@@ -256,14 +260,16 @@ impl Change {
             Change::EnableReaderAttribute => "# Make the agent set the reader attribute now.".to_owned(),
             Change::AwaitVips => "# Wait until the virtual IPs are running.".to_owned(),
             Change::SaveClone(id) => format!("cibadmin --query --xpath \"//*[@id='{id}']\" >{ADOPTED_RESOURCE}"),
-            Change::StopClone(id) => format!("crm resource stop {id}"),
+            Change::StopClone(id) => shell.stop(id),
             Change::RestoreClone(id) => {
-                format!("cibadmin --replace --scope resources --xml-file {ADOPTED_RESOURCE}\ncrm resource cleanup {id}")
+                format!(
+                    "cibadmin --replace --scope resources --xml-file {ADOPTED_RESOURCE}\ncrm_resource --cleanup --resource {id}"
+                )
             }
             Change::Unstandby(node) => standby(node, "--delete"),
             Change::DeleteNode(node) => format!("crm_node --force --remove {node}"),
             Change::DeleteNodeResources(node) => format!("# Delete the fence devices and constraints of {node}."),
-            Change::DeleteResources => "crm resource stop db-clone && crm --force configure erase".to_owned(),
+            Change::DeleteResources => delete_resources(shell),
             Change::AllowStart(unit) => format!("rm -f {}; systemctl daemon-reload", systemd::placeholder::file(unit)),
             Change::CancelAwaitData(_) => "rm DATADIR/.baton/leaving".to_owned(),
             Change::RequireCompleteData => "# Check that no rebuild is incomplete.".to_owned(),
@@ -281,6 +287,19 @@ impl Change {
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
+}
+
+fn admitted(openings: &[Opening]) -> Option<String> {
+    let mut parts = Vec::new();
+    for same_source in openings.chunk_by(|one, other| one.from == other.from) {
+        let ports = Vec::from_iter(same_source.iter().map(|it| it.port.to_string()));
+        parts.push(format!("{} to {}", same_source[0].source(), ports.join(", ")));
+    }
+    Some(format!(
+        "make {} admit {}",
+        openings.first()?.tool.name(),
+        parts.join(", and ")
+    ))
 }
 
 fn mkdir(directories: &[Directory]) -> String {
@@ -307,7 +326,14 @@ fn write_command(file: &File) -> String {
     with_input(&format!("cat >{path}"), &String::from_utf8_lossy(&file.content))
 }
 
-fn load(configuration: &[Object]) -> String {
+fn delete_resources(shell: Shell) -> String {
+    format!(
+        "{} && crm_resource --wait\ncibadmin --delete-all --force --xpath '//constraints/* | //resources/*'",
+        shell.stop("db-clone")
+    )
+}
+
+fn load(shell: Shell, configuration: &[Object]) -> String {
     let mut configuration = configuration.to_vec();
     for object in &mut configuration {
         if let Object::Primitive { agent, params, .. } = object
@@ -318,7 +344,12 @@ fn load(configuration: &[Object]) -> String {
             }
         }
     }
-    with_input("crm configure load update -", &crm::script(&configuration))
+    let script = crm::script(&configuration);
+    if shell == Shell::Crmsh {
+        return with_input("crm configure load update -", &script);
+    }
+    let lines = script.lines().map(|line| format!("\n#   {line}"));
+    format!("# Load into the CIB with cibadmin:{}", String::from_iter(lines))
 }
 
 fn with_input(command: &str, text: &str) -> String {

@@ -63,7 +63,7 @@ fn host(node: &NodeFacts, first: &NodeFacts) -> Vec<Problem> {
             None,
         );
     }
-    if let Some(error) = &node.server_error {
+    for error in [&node.server_error, &node.firewall_error].into_iter().flatten() {
         add(error, None);
     }
     if node.packages.has("baton") && !node.has_same_baton {

@@ -1,7 +1,7 @@
 //! The Pacemaker configuration for two writable servers. `crm-examples/dual-primary.crm` gives the reasons.
 
 use crate::cluster::configuration::{DUAL_PRIMARY_AGENT, writable_attribute};
-use crate::cluster::crm::{Object, Operation, pairs};
+use crate::cluster::crm::{Condition, Object, Operation, pairs};
 use crate::cluster::topology::Topology;
 use crate::setup::spec::{ClusterSpec, default_resource};
 use crate::setup::timing::EARLY_FALLBACK;
@@ -71,6 +71,6 @@ fn where_writable(resource: &str) -> Object {
         id: format!("{resource}-where-writable"),
         resource: resource.to_owned(),
         score: "-inf".to_owned(),
-        condition: format!("not_defined {attribute} or {attribute} ne 1"),
+        any_of: Condition::unless_set(&attribute),
     }
 }

@@ -53,8 +53,12 @@ impl Layout<'_> {
         let (product, packaging) = (self.server.product, self.server.packaging());
         let mut changes = Vec::new();
         if self.gets_copy(node) {
+            let rules = &files.server.selinux_rules;
+            changes.extend((!rules.is_empty()).then(|| Change::ImportSelinuxRules(rules.clone())));
             changes.push(Change::CreateDirectories(files.server.directories.clone()));
             changes.extend(files.server.files.iter().cloned().map(Change::CopyFile));
+            let links = files.server.links.iter().cloned();
+            changes.extend(links.map(|(path, target)| Change::Link(path, target)));
             let file = packaging.option_directory().join(PERSISTED_FILE);
             changes.extend(settings::persisted_file(self.server).map(|text| Change::write(file, text)));
         }

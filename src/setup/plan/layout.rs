@@ -74,10 +74,7 @@ impl<'a> Layout<'a> {
                     .filter_map(|node| access::check_clients(firewall, node)),
             );
         }
-        if !problems.is_empty() {
-            return Err(problems);
-        }
-        Ok(Layout {
+        let layout = Layout {
             spec,
             nodes,
             members,
@@ -89,7 +86,9 @@ impl<'a> Layout<'a> {
             fencing_delay: spec.timing.timeouts().fencing_delay,
             settings,
             server_ids,
-        })
+        };
+        problems.extend(layout.locked_out_clients());
+        if problems.is_empty() { Ok(layout) } else { Err(problems) }
     }
 
     pub(crate) fn gets_copy(&self, node: &str) -> bool {

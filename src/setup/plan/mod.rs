@@ -9,6 +9,7 @@ mod drill;
 mod dual_primary;
 pub(super) mod fencing_resources;
 pub(super) mod files;
+mod firewalls;
 pub(super) mod layout;
 pub(super) mod monitoring;
 pub(super) mod removal;

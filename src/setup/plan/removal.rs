@@ -204,6 +204,7 @@ fn leave() -> Vec<Change> {
 mod tests {
     use super::super::tests::{edit, nodes};
     use super::*;
+    use crate::cluster::shell::Shell;
     use crate::mysql::admin::provision::Configured;
 
     #[test]
@@ -218,7 +219,9 @@ mod tests {
             (false, "--datadir=/var/lib/mysql --datadir=/var/lib/mariadb/", false),
         ] {
             (server.running, server.options) = (running, Configured::parse(options));
-            let commands = keep_datadir(server).map(|change| change.commands()).unwrap_or_default();
+            let commands = keep_datadir(server)
+                .map(|change| change.commands(Shell::Crmsh))
+                .unwrap_or_default();
             assert_eq!(
                 commands.contains("datadir = \"/var/lib/mariadb\""),
                 is_overridden,

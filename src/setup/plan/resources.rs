@@ -7,7 +7,7 @@ use super::fencing_resources::{connectivity_check, fence_devices};
 use super::layout::Layout;
 use super::settings::Tls;
 use crate::cluster::configuration::Resource;
-use crate::cluster::crm::{Object, Pairs, operation, pairs};
+use crate::cluster::crm::{Condition, Object, Pairs, operation, pairs};
 use crate::cluster::fencing::FENCING_DELAY;
 use crate::cluster::readers;
 use crate::mysql::admin::provision::{OwnCertificate, Parameters};
@@ -181,25 +181,17 @@ pub(super) fn new_vips(vips: &Vips) -> Vec<Object> {
 
 /// Unlike a colocation, a location rule has no influence on the placement or the promotion of the database.
 fn reader_rules(attribute: &str) -> [Object; 2] {
-    let rule = |name: &str, score: &str, condition: String| Object::Rule {
+    let rule = |name: &str, score: &str, any_of: Vec<Condition>| Object::Rule {
         id: format!("{READER_RESOURCE}-{name}"),
         resource: READER_RESOURCE.to_owned(),
         score: score.to_owned(),
-        condition,
+        any_of,
     };
     let master = format!("master-{}", default_resource().id);
-    let is_replica = format!(
-        "{master} eq {} or {master} eq {}",
-        score::REPLICA_ACKNOWLEDGING,
-        score::REPLICA_ASYNC
-    );
+    let is_replica = [score::REPLICA_ACKNOWLEDGING, score::REPLICA_ASYNC].map(|it| Condition::equals(&master, it));
     [
-        rule(
-            "where-readable",
-            "-inf",
-            format!("not_defined {attribute} or {attribute} ne 1"),
-        ),
-        rule("prefers-replica", "1000", is_replica),
+        rule("where-readable", "-inf", Condition::unless_set(attribute)),
+        rule("prefers-replica", "1000", is_replica.to_vec()),
     ]
 }
 

@@ -1,6 +1,7 @@
 //! A plan: the ordered steps of a command.
 
 use super::change::Change;
+use crate::cluster::shell::Shell;
 use crate::setup::facts::node::NodeFacts;
 
 pub(crate) struct Plan {
@@ -115,13 +116,13 @@ impl Step {
     }
 
     /// The equivalent shell commands for `--dry-run`.
-    pub(crate) fn commands(&self) -> Vec<String> {
+    pub(crate) fn commands(&self, shell: Shell) -> Vec<String> {
         let mut lines = Vec::new();
         match &self.action {
             Action::Changes(nodes) => {
                 for (node, changes) in nodes {
                     lines.push(format!("### On {node}"));
-                    lines.extend(changes.iter().map(Change::commands));
+                    lines.extend(changes.iter().map(|change| change.commands(shell)));
                 }
             }
             Action::Evacuate { node, .. } => lines.push(format!("baton standby {node}")),

@@ -10,6 +10,7 @@ use super::servers::MB;
 use super::step::{Phase, Plan, Step, each, names};
 use crate::cluster::corosync::{self, Member};
 use crate::mysql::admin::provision::Family;
+use crate::platform::host_firewall::Edit;
 use crate::platform::systemd::{self, Verb, placeholder};
 use crate::platform::{firewall, packages, sbd};
 use crate::setup::connectivity::Connectivity;
@@ -115,12 +116,14 @@ impl Layout<'_> {
             changes.extend(files.package.clone().map(Change::InstallBatonPackage));
         }
         changes.push(Change::InstallBaton);
-        for Member { name, address, .. } in self
-            .members
-            .iter()
-            .filter(|member| !node.peers.contains_key(&member.name))
-        {
-            changes.push(Change::AddHost(*address, name.clone()));
+        for Member { name, address, .. } in &self.members {
+            if !node.peers.contains_key(name) || node.peers_in_dns.contains(name) {
+                changes.push(Change::AddHost(*address, name.clone()));
+            }
+        }
+        let openings = self.openings(&node.node);
+        if !openings.is_empty() {
+            changes.push(Change::EditFirewall(Edit::Add, openings));
         }
         changes.extend(
             files

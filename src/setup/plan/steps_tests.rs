@@ -9,6 +9,7 @@ use super::step::{Action, Phase, Plan, Step};
 use super::tests::{net, nodes, running, spec};
 use crate::cluster::corosync::CorosyncConf;
 use crate::cluster::crm;
+use crate::cluster::shell::Shell;
 use crate::platform::sbd::Watchdog;
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::fence::FenceDevice;
@@ -29,7 +30,7 @@ pub(super) fn plan(spec: &ClusterSpec, nodes: &[NodeFacts]) -> Plan {
 }
 
 pub(super) fn dry_run(plan: &Plan) -> String {
-    Vec::from_iter(plan.steps.iter().flat_map(Step::commands)).join("\n")
+    Vec::from_iter(plan.steps.iter().flat_map(|step| step.commands(Shell::Crmsh))).join("\n")
 }
 
 fn changes(plan: &Plan) -> Vec<(Phase, &str, &Change)> {

@@ -39,6 +39,7 @@ pub(crate) fn warnings(layout: &Layout<'_>) -> Vec<String> {
     lines.extend(new_vip("reader virtual IP", &spec.vips.reader, placement));
     lines.extend(cloud::notes(spec));
     lines.push(access::describe(layout.firewall.as_ref(), layout.server.port));
+    lines.extend(layout.firewall_warnings());
     if spec.mode.primary().is_none() {
         lines.extend(new_cluster(layout));
     }

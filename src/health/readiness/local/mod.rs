@@ -16,6 +16,7 @@ use crate::context::{ClusterContext, is_address};
 use crate::mysql::admin::inspect::{self, Host};
 use crate::mysql::admin::overview::Hook;
 use crate::platform::distribution::Distribution;
+use crate::platform::hosts;
 use crate::platform::network_config::{self, AT_BOOT};
 use crate::platform::systemd::{self, placeholder};
 use crate::sys::command::Command;
@@ -160,7 +161,7 @@ fn unlisted(node: &str, name: &str) -> Option<Finding> {
         return Some(Finding::critical(Code::NameResolution, text));
     };
     let text = format!("the address of {node} resolves only through DNS, and a failover must not depend on DNS");
-    Some(Finding::degraded(Code::NameResolution, text).next(format!("echo '{} {name}' >>/etc/hosts", address.ip())))
+    Some(Finding::degraded(Code::NameResolution, text).next(hosts::add_command(address.ip(), name)))
 }
 
 /// One finding for each file system.

@@ -1,0 +1,59 @@
+//! The AppArmor profile of the database server. An administrator who moves the server's files must permit the new paths there.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::systemd;
+use crate::error::Result;
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
+
+pub(crate) const DIRECTORY: &str = "/etc/apparmor.d";
+const PROFILES: [&str; 3] = ["usr.sbin.mysqld", "usr.sbin.mariadbd", "mariadbd"];
+const UNIT: &str = "apparmor.service";
+const LIMIT: Duration = Duration::from_secs(300);
+
+/// The profile, its local additions, and the files with aliases for the server's paths.
+pub(crate) fn files() -> Vec<PathBuf> {
+    let directory = Path::new(DIRECTORY);
+    let mut found = Vec::new();
+    for name in PROFILES {
+        found.extend([directory.join(name), directory.join("local").join(name)]);
+    }
+    let more = std::fs::read_dir(directory.join("tunables/alias.d"));
+    let more = more.into_iter().flatten().flatten().map(|entry| entry.path());
+    for path in more.chain([directory.join("tunables/alias")]) {
+        if has_server_alias(&std::fs::read_to_string(&path).unwrap_or_default()) {
+            found.push(path);
+        }
+    }
+    found.retain(|path| path.is_file());
+    found
+}
+
+/// The stock file has such a line as a comment.
+fn has_server_alias(text: &str) -> bool {
+    let mut aliases = text.lines().filter(|line| line.trim_start().starts_with("alias"));
+    aliases.any(|line| line.contains("mysql") || line.contains("mariadb"))
+}
+
+/// The links that disable the profile, each with its target.
+pub(crate) fn disabling_links() -> Vec<(PathBuf, PathBuf)> {
+    let links = PROFILES.map(|name| Path::new(DIRECTORY).join("disable").join(name));
+    let with_target = |link: PathBuf| Some((link.clone(), link.read_link().ok()?));
+    links.into_iter().filter_map(with_target).collect()
+}
+
+/// Makes the kernel follow the files.
+pub(crate) fn reload() -> Result<()> {
+    if !systemd::is_active(UNIT) {
+        return Ok(());
+    }
+    // A reload skips a disabled profile, and so leaves it in force. This fails if it is not loaded.
+    for (link, _) in disabling_links() {
+        let profile = Path::new(DIRECTORY).join(link.file_name().unwrap_or_default());
+        let remove = Command::new("apparmor_parser").args(["--remove", &profile.display().to_string()]);
+        remove.run(Deadline::after(LIMIT))?;
+    }
+    systemd::systemctl(&["reload", UNIT], Deadline::after(LIMIT))
+}

@@ -1,0 +1,42 @@
+//! The nodes' lines in /etc/hosts, which keep the cluster independent of DNS.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::net::IpAddr;
+use std::path::Path;
+
+use crate::error::{Error, Result};
+use crate::sys::{files, resolve};
+
+const HOSTS: &str = "/etc/hosts";
+/// The templates of cloud-init name this setting in their header.
+const CLOUD_INIT_SETTING: &str = "manage_etc_hosts";
+
+/// Adds the nodes that the file does not name, as after cloud-init has rewritten it.
+pub(crate) fn restore(nodes: &BTreeMap<String, IpAddr>) -> Result<()> {
+    nodes.iter().try_for_each(|(name, ip)| add(*ip, name))
+}
+
+/// Unless the file has this name. Appends in place, because the file may be a mount point.
+pub(crate) fn add(ip: IpAddr, name: &str) -> Result<()> {
+    if resolve::is_listed(name) {
+        return Ok(());
+    }
+    let separator = if text()?.ends_with('\n') { "" } else { "\n" };
+    let file = files::append_regular(Path::new(HOSTS));
+    let appended = file.and_then(|mut file| writeln!(file, "{separator}{ip} {name}"));
+    appended.map_err(|error| Error::file("cannot write", HOSTS, error))
+}
+
+/// The command that adds a line for good.
+pub(crate) fn add_command(ip: IpAddr, name: &str) -> String {
+    if text().is_ok_and(|text| text.contains(CLOUD_INIT_SETTING)) {
+        return format!("echo '{ip} {name}' | tee -a {HOSTS} /etc/cloud/templates/hosts.*.tmpl");
+    }
+    format!("echo '{ip} {name}' >>{HOSTS}")
+}
+
+fn text() -> Result<String> {
+    let bytes = files::read(Path::new(HOSTS))?.unwrap_or_default();
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}

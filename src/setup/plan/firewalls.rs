@@ -1,0 +1,186 @@
+//! What the administrator's firewalls must admit. Setup opens them for the nodes and for `--client`. It only reports other
+//! clients that a node would lock out: a copy of the primary's rule could mean something else on another node.
+
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use super::layout::Layout;
+use crate::cluster::corosync::Member;
+use crate::health::problems::Problem;
+use crate::platform::host_firewall::{Edit, HostFirewall, Opening, Port, Verdict};
+use crate::setup::facts::node::NodeFacts;
+use crate::setup::facts::ports::Link;
+use crate::setup::spec::Mode;
+use crate::sys::meeting;
+
+impl Layout<'_> {
+    /// The rules that the plan adds on this node.
+    pub(crate) fn openings(&self, node: &str) -> Vec<Opening> {
+        let facts = self.nodes.iter().find(|it| it.node == node);
+        let Some(firewall) = facts.and_then(|it| it.host_firewall.as_ref()) else {
+            return Vec::new();
+        };
+        let mut needed = Vec::new();
+        for link in [Link::First, Link::Second] {
+            let (own, others): (Vec<Member>, _) =
+                link.members(&self.members).into_iter().partition(|it| it.name == node);
+            for (to, from) in own.iter().flat_map(|to| others.iter().map(move |from| (to, from))) {
+                let ports = link.ports(self.spec, from, to, self.server.port).into_iter();
+                needed.extend(ports.map(|port| (IpNet::from(from.address), to.address, port)));
+            }
+        }
+        for from in self.spec.clients.iter().filter(|_| !self.spec.is_witness(node)) {
+            let targets = self.client_targets(node, *from).into_iter();
+            needed.extend(targets.map(|to| (*from, to, self.database_port())));
+        }
+        needed.retain(|(from, to, port)| firewall.verdict(*from, *to, *port) == Verdict::Closed);
+        let mut openings = Vec::from_iter(needed.into_iter().map(|(from, _, port)| firewall.opening(from, port)));
+        openings.dedup();
+        openings
+    }
+
+    fn database_port(&self) -> Port {
+        Port::Tcp(self.server.port)
+    }
+
+    /// The addresses at which this client will connect to this node.
+    fn client_targets(&self, node: &str, client: IpNet) -> Vec<IpAddr> {
+        let mut targets = self.spec.vips.ips();
+        if self.spec.vips.primary.address().is_none() {
+            targets.extend(self.members.iter().filter(|it| it.name == node).map(|it| it.address));
+        }
+        targets.retain(|target| target.is_ipv4() == client.addr().is_ipv4());
+        targets
+    }
+
+    /// Who is connected to the primary, and, unless `--client` says otherwise, whom its firewall admits to the database.
+    fn known_clients(&self) -> Vec<IpNet> {
+        let mut clients = Vec::from_iter(self.primary.connected_clients.iter().copied().map(IpNet::from));
+        if let (Some(firewall), []) = (&self.primary.host_firewall, &self.spec.clients[..]) {
+            // Those are rules for nodes, which may have been removed since.
+            let of_nodes = firewall.sources_for(Port::Tcp(meeting::PORT));
+            let sources = firewall.sources_for(self.database_port()).into_iter();
+            clients.extend(sources.filter(|source| !of_nodes.contains(source)));
+        }
+        let own = super::access::node_addresses(self.nodes, &self.spec.vips.ips());
+        clients.retain(|it| !it.addr().is_loopback() && !own.iter().any(|ip| IpNet::from(*ip) == *it));
+        // A rule for a network also admits the clients in it.
+        IpNet::aggregate(&clients)
+    }
+
+    fn locks_out(&self, node: &str, firewall: &HostFirewall, client: IpNet) -> bool {
+        let is_requested = self.spec.clients.iter().any(|it| it.contains(&client));
+        self.client_targets(node, client).into_iter().any(|to| {
+            match firewall.verdict(client, to, self.database_port()) {
+                Verdict::Allowed => false,
+                Verdict::Closed => !is_requested,
+                Verdict::Denied => true,
+            }
+        })
+    }
+
+    /// The firewalls of the database nodes that are new to the cluster.
+    fn new_firewalls(&self) -> impl Iterator<Item = (&NodeFacts, &HostFirewall)> {
+        let nodes = self.nodes.iter();
+        let new = nodes.filter(|it| !self.spec.is_witness(&it.node) && !self.is_in_service(&it.node));
+        new.filter_map(|node| Some((node, node.host_firewall.as_ref()?)))
+    }
+
+    pub(super) fn locked_out_clients(&self) -> Vec<Problem> {
+        let (clients, port) = (self.known_clients(), self.database_port());
+        let option = match self.spec.mode {
+            Mode::Add { .. } => "Admit it there:",
+            _ => {
+                "Name the application's networks with --client, and setup admits them on all nodes. Or admit it there:"
+            }
+        };
+        let mut problems = Vec::new();
+        for (NodeFacts { node, .. }, firewall) in self.new_firewalls() {
+            for client in clients.iter().filter(|it| self.locks_out(node, firewall, **it)) {
+                let opening = firewall.opening(*client, port);
+                let problem = format!(
+                    "{} does not admit {} to {port}, so that client of {} would be locked out whenever {node} is the \
+                     cluster's primary. {option}",
+                    firewall.tool.name(),
+                    opening.source(),
+                    self.primary.node
+                );
+                problems.push(Problem::on(node, problem, Some(opening.shell_command(Edit::Add))));
+            }
+        }
+        problems
+    }
+
+    /// An application that is not connected at the moment cannot be checked.
+    pub(super) fn firewall_warnings(&self) -> Vec<String> {
+        let warning = |(node, firewall): (&NodeFacts, &HostFirewall)| {
+            format!(
+                "{} is active on {}. If applications on other hosts use the database, check that it admits them to {}.",
+                firewall.tool.name(),
+                node.node,
+                self.database_port()
+            )
+        };
+        let is_unknown = self.spec.clients.is_empty();
+        self.new_firewalls().filter(|_| is_unknown).map(warning).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{assert_refused, ip, nodes, outcome, spec};
+    use super::*;
+
+    const APPLICATION: &str = "allow tcp 3306 0.0.0.0/0 any 10.1.0.0/16 in";
+
+    fn with_rules(first: &[&str], second: &[&str]) -> Vec<NodeFacts> {
+        let mut nodes = nodes(2);
+        nodes[0].host_firewall = Some(HostFirewall::example(first));
+        nodes[1].host_firewall = Some(HostFirewall::example(second));
+        nodes
+    }
+
+    #[test]
+    fn a_client_of_the_primary_must_be_admitted_everywhere_at_the_virtual_ip() {
+        let fix = "ufw allow from 10.1.0.0/16 to any port 3306 proto tcp";
+        assert_refused(&spec(2), &with_rules(&[APPLICATION], &[]), fix);
+        assert_eq!(
+            outcome(&spec(2), &with_rules(&[APPLICATION], &[APPLICATION])),
+            "web1 -> web2"
+        );
+        let own_address = "allow tcp 3306 192.0.2.11 any 10.1.0.0/16 in";
+        assert_refused(&spec(2), &with_rules(&[own_address], &[APPLICATION]), "web1: ufw");
+
+        let mut nodes = with_rules(&[], &[]);
+        nodes[0].host_firewall = None;
+        nodes[0].connected_clients = vec![ip(12)];
+        assert_eq!(outcome(&spec(2), &nodes), "web1 -> web2");
+        nodes[0].connected_clients.push(ip(50));
+        assert_refused(&spec(2), &nodes, "web2: ufw does not admit 192.0.2.50 to TCP 3306");
+    }
+
+    #[test]
+    fn only_the_nodes_and_the_named_clients_are_admitted_and_no_denial_is_overridden() {
+        let mut spec = spec(2);
+        spec.clients = vec!["10.1.2.0/24".parse().unwrap()];
+        let nodes = with_rules(&[APPLICATION], &["deny tcp 4444 0.0.0.0/0 any 0.0.0.0/0 in"]);
+        let layout = Layout::new(&spec, &nodes, &[]).unwrap();
+        let opened = |node| {
+            Vec::from_iter(
+                layout
+                    .openings(node)
+                    .iter()
+                    .map(|it| format!("{} {}", it.source(), it.port)),
+            )
+        };
+        assert_eq!(
+            opened("web1"),
+            ["192.0.2.12 UDP 5405", "192.0.2.12 TCP 3306", "192.0.2.12 TCP 4444"]
+        );
+        assert_eq!(
+            opened("web2"),
+            ["192.0.2.11 UDP 5405", "192.0.2.11 TCP 3306", "10.1.2.0/24 TCP 3306"]
+        );
+    }
+}
