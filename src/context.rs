@@ -227,7 +227,8 @@ impl ClusterContext {
 
     pub(crate) fn put_in_standby(&self, node: &str, standby: Standby) -> Result<()> {
         let attribute = ["--node", node, "--name", "standby", "--lifetime", standby.lifetime()];
-        self.change("crm_attribute", &[&attribute[..], &["--update", "on"]].concat())
+        CHANGED.fetch_or(!self.is_paused(node), Ordering::Relaxed);
+        self.call("crm_attribute", &[&attribute[..], &["--update", "on"]].concat())
     }
 
     pub(crate) fn end_standby(&self, node: &str) -> Result<()> {
@@ -237,7 +238,8 @@ impl ClusterContext {
 
     pub(crate) fn end_standby_of_kind(&self, node: &str, standby: Standby) -> Result<()> {
         let attribute = ["--node", node, "--name", "standby", "--lifetime", standby.lifetime()];
-        self.change("crm_attribute", &[&attribute[..], &["--delete"]].concat())
+        CHANGED.fetch_or(self.is_paused(node), Ordering::Relaxed);
+        self.call("crm_attribute", &[&attribute[..], &["--delete"]].concat())
     }
 
     /// Sets a promotion score, until the node's agent sets its own again.
@@ -268,10 +270,12 @@ impl ClusterContext {
     /// When it fails.
     pub(crate) fn change(&self, tool: &str, arguments: &[&str]) -> Result<()> {
         note_change();
-        self.tools
-            .command(tool, arguments)
-            .output(Deadline::after(CALL))
-            .map(drop)
+        self.call(tool, arguments)
+    }
+
+    fn call(&self, tool: &str, arguments: &[&str]) -> Result<()> {
+        let command = self.tools.command(tool, arguments);
+        command.output(Deadline::after(CALL)).map(drop)
     }
 
     /// Whether nodes that are lost switch themselves off. The first name is that since Pacemaker 3.0.2.

@@ -255,6 +255,16 @@ pub(crate) struct Consent {
     /// Do not ask for confirmation
     #[arg(long, short)]
     pub(crate) yes: bool,
+    #[command(flatten)]
+    _report: ChangeReport,
+}
+
+/// The option is declared here and acted on in `cli`, for all commands at once.
+#[derive(clap::Args)]
+pub(crate) struct ChangeReport {
+    /// Report as JSON whether anything was changed; all other output goes to stderr
+    #[arg(long = "json")]
+    _json: bool,
 }
 
 /// A value as `--json` shows it.

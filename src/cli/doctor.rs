@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::shell::Shell;
-use crate::context::{ClusterContext, PATIENT};
+use crate::context::{self, ClusterContext, PATIENT};
 use crate::error::Result;
 use crate::health::Health;
 use crate::health::problems::Problem;
@@ -26,15 +26,15 @@ const ELSEWHERE: Duration = Duration::from_secs(30);
 pub(super) struct Options {
     /// Apply the fixes that are safe at any time, after confirmation
     #[arg(long)]
-    fix: bool,
+    pub(super) fix: bool,
     /// Do not ask for confirmation
     #[arg(short, long, requires = "fix")]
     yes: bool,
     /// Run only this node's local checks
     #[arg(long)]
     here: bool,
-    /// Print the result as JSON
-    #[arg(long, conflicts_with = "fix")]
+    /// Print the result as JSON; with --fix, whether anything was changed
+    #[arg(long)]
     json: bool,
 }
 
@@ -76,7 +76,7 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
             options.here,
         );
     }
-    if options.json {
+    if options.json && !options.fix {
         output::say(&shown(&diagnosis)?);
     } else {
         print(&diagnosis);
@@ -142,6 +142,9 @@ fn confirm_fixes(own_name: &str, diagnosis: &Diagnosis, yes: bool) -> Result<boo
 
 fn apply_fixes(context: &ClusterContext, diagnosis: &Diagnosis) {
     let fixes = fixes(&context.own_name, diagnosis);
+    if !fixes.is_empty() {
+        context::note_change();
+    }
     let (here, there): (Vec<_>, Vec<_>) = fixes.into_iter().partition(|(node, _)| *node == context.own_name);
     for (_, words) in here {
         let [program, arguments @ ..] = &words[..] else {

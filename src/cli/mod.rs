@@ -5,6 +5,7 @@ mod doctor;
 mod explain;
 mod generate;
 mod history;
+mod outcome;
 #[cfg(test)]
 #[path = "../../tests/reference/mod.rs"]
 mod reference;
@@ -24,7 +25,7 @@ use crate::health::Health;
 use crate::maintenance;
 use crate::observer;
 use crate::operations::{backup, conflict, loss, promotion, rebuild, repair, standby, switchover, tune, verify};
-use crate::output::{self, Consent};
+use crate::output::{self, ChangeReport, Consent};
 use crate::redact;
 use crate::remote::join;
 use crate::serve;
@@ -143,6 +144,8 @@ enum Command {
         /// Accepted for scripts that pass it to every command; this command never prompts
         #[arg(long, short)]
         yes: bool,
+        #[command(flatten)]
+        report: ChangeReport,
     },
     /// Restart the database servers one at a time (rolling restart), to apply changed settings
     Restart {
@@ -172,7 +175,7 @@ enum Command {
         consent: Consent,
     },
     /// Write the recommended replication settings for this node's server; your own settings are kept
-    Tune,
+    Tune(ChangeReport),
     /// Replace a node's data with a copy from another node, which stays online
     Rebuild(rebuild::Options),
     /// Fix a duplicate-key error, errant transactions that changed no rows, unreadable state, or a write conflict
@@ -191,6 +194,8 @@ enum Command {
         /// Name the lost node instead of typing it at the prompt
         #[arg(long, value_name = "NODE")]
         lost: Option<String>,
+        #[command(flatten)]
+        report: ChangeReport,
     },
     /// Confirm that an unreachable node is powered off, when no device can fence it (manual fencing)
     ConfirmOff {
@@ -226,19 +231,41 @@ enum Command {
     ResolveConflicts,
 }
 
+impl Command {
+    /// Whether `--json` prints what the command has found, and not whether it has changed anything.
+    fn has_own_json(&self) -> bool {
+        match self {
+            Command::Status { .. } | Command::Explain { .. } | Command::History(_) | Command::Verify(_) => true,
+            Command::Alerts { command, .. } => command.is_none(),
+            Command::Doctor(options) => !options.fix,
+            _ => false,
+        }
+    }
+}
+
 /// Runs the command that these arguments name.
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     let words = std::iter::once("baton").chain(arguments.iter().map(String::as_str));
     let redact = |message: String| redact::redact_arguments(&message, arguments);
+    let wants_json = arguments.iter().any(|argument| argument == "--json");
     // A script that asked for JSON gets it for an error too.
     let fail = |state: Health, error: &str| {
-        if arguments.iter().any(|argument| argument == "--json") {
-            output::say(&serde_json::json!({"state": state, "error": error.trim_end()}).to_string());
+        if wants_json {
+            let changed = context::has_changed();
+            output::say(
+                &serde_json::json!({"state": state, "error": error.trim_end(), "changed": changed}).to_string(),
+            );
         }
         state
     };
+    let execute = |arguments: &Arguments| {
+        if wants_json && !arguments.command.has_own_json() {
+            return outcome::report(|| run(arguments));
+        }
+        run(arguments)
+    };
     let health = match Arguments::try_parse_from(words) {
-        Ok(arguments) => run(&arguments).unwrap_or_else(|error| {
+        Ok(arguments) => execute(&arguments).unwrap_or_else(|error| {
             let text = output::printable(&redact(error.to_string()));
             eprintln!("baton: {text}");
             fail(
@@ -332,7 +359,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::ApplyConfig { files, consent } => setup::apply_config(&mut context()?, files, consent.yes),
         Command::RenewCertificates { consent } => setup::renew_certificates(&mut context()?, consent.yes),
         Command::Timing { profile, consent } => setup::change_timing(&mut context()?, *profile, consent.yes),
-        Command::Tune => tune::run(&context()?),
+        Command::Tune(_) => tune::run(&context()?),
         Command::Repair { node, keep, consent } => match (context()?, node) {
             (context, Some(node)) if context.topology() != Topology::DualPrimary => {
                 repair::run(&context, node, consent.yes)
@@ -341,7 +368,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         },
         Command::ResolveConflicts => conflict::serve(&context()?),
         Command::Rebuild(options) => rebuild::run(&mut context()?, options),
-        Command::AcceptLoss { lost } => loss::accept(&mut context()?, lost.as_deref()),
+        Command::AcceptLoss { lost, .. } => loss::accept(&mut context()?, lost.as_deref()),
         Command::ConfirmOff { node, consent } => loss::confirm_off(&mut context()?, node, consent.yes),
         Command::Drain { to } => switchover::drain::serve(&mut context()?, to),
         Command::Handover => standby::handover(limit),

@@ -120,6 +120,17 @@ impl Configuration {
         })
     }
 
+    /// The configuration without what baton's agents store in it.
+    pub(crate) fn without_state(&self) -> Element {
+        let mut configuration = self.0.child("configuration").cloned().unwrap_or_default();
+        for section in &mut configuration.children {
+            section
+                .children
+                .retain(|set| set.name != "cluster_property_set" || set.text("id") != PROPERTY_SET);
+        }
+        configuration
+    }
+
     pub(super) fn root(&self) -> &Element {
         &self.0
     }

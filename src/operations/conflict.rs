@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::topology::Topology;
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::problems::{Problem, ProblemKind};
@@ -55,6 +55,7 @@ pub(crate) fn run(context: &ClusterContext, winner: Option<&str>, yes: bool) -> 
     if !output::confirm("Continue?", yes)? || !yes && !context.still_has(&roles)? {
         return Ok(Health::Degraded);
     }
+    context::note_change();
     resolve_all(context, &nodes, winner)
 }
 

@@ -7,7 +7,7 @@ use super::standby::{pause_now, resume};
 use super::{Answer, peer};
 use crate::cluster::configuration::discarded_attribute;
 use crate::cluster::topology::Topology;
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
 use crate::mysql::admin::overview::{Cure, Member, Overview, Position, Series};
@@ -15,11 +15,11 @@ use crate::mysql::dual_primary::resolve;
 use crate::mysql::repairs::{self, Action};
 use crate::mysql::reseed::{self, OldData};
 use crate::mysql::{state_directory, verify};
-use crate::output::{self, Bar, confirm};
+use crate::output::{self, Bar, Consent, confirm};
 use crate::remote;
 use crate::sys::files::{self, Lock};
 
-#[derive(Debug, Clone, clap::Args)]
+#[derive(clap::Args)]
 pub(crate) struct Options {
     /// The node whose data is replaced
     node: String,
@@ -29,9 +29,8 @@ pub(crate) struct Options {
     /// DELETE the current data of the node instead of keeping it, including any that no other node has
     #[arg(long)]
     discard_old: bool,
-    /// Do not ask for confirmation
-    #[arg(long, short)]
-    yes: bool,
+    #[command(flatten)]
+    consent: Consent,
     /// By an agent with `on_divergence=rebuild`, for its own node
     #[arg(long, hide = true)]
     unasked: bool,
@@ -91,7 +90,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         let mut arguments = vec!["rebuild", node, "--resource", &context.resource.id];
         arguments.extend(options.from.iter().flat_map(|from| ["--from", from]));
         arguments.extend(options.discard_old.then_some("--discard-old"));
-        arguments.extend(options.yes.then_some("--yes"));
+        arguments.extend(options.consent.yes.then_some("--yes"));
         arguments.extend(options.for_setup.then_some("--for-setup"));
         return remote::interactive(node, &arguments);
     }
@@ -109,7 +108,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     };
     describe(node, &told, options.old_data());
     context.name_others(&[node.to_owned()]);
-    if !confirm("Continue?", options.yes)? {
+    if !confirm("Continue?", options.consent.yes)? {
         return Ok(Health::Degraded);
     }
     // The confirmation may have taken long. The announced source stays, even if a better one has come up meanwhile.
@@ -143,6 +142,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
 }
 
 fn take_out_of_service(context: &mut ClusterContext, node: &str, donor: &str) -> Result<()> {
+    context::note_change();
     // From here on, the standby is the administrator's.
     files::remove(&marker(context))?;
     if context.topology() == Topology::DualPrimary {

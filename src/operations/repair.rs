@@ -1,6 +1,6 @@
 //! `baton repair NODE`: gets a replica past a duplicate row, or past errant transactions that changed no data.
 
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::Result;
 use crate::health::Health;
 use crate::mysql::admin::repair::{Conflict, Errant, Keep, Place, Refusal, Replica};
@@ -28,7 +28,11 @@ pub(crate) fn run(context: &ClusterContext, node: &str, yes: bool) -> Result<Hea
         return remove_errant(&replica, node, &errant, yes);
     }
     let mut replaced = Vec::new();
-    match mend(&replica, context, yes, &mut replaced) {
+    let result = mend(&replica, context, yes, &mut replaced);
+    if !replaced.is_empty() {
+        context::note_change();
+    }
+    match result {
         Err(error) if !replaced.is_empty() => {
             output::say_wrapped("", &format!("{error}. To continue:"));
             output::say(&format!("    baton repair {node}"));
@@ -54,6 +58,7 @@ fn remove_errant(replica: &Replica, node: &str, errant: &Errant, yes: bool) -> R
     if !output::confirm("Remove them?", yes)? {
         return Ok(Health::Degraded);
     }
+    context::note_change();
     let Some(kept) = replica.remove_errant(errant, Keep::Forever)? else {
         return Ok(changed_meanwhile(node));
     };

@@ -1,6 +1,6 @@
 //! The part of `baton repair NODE` that replaces unreadable state.
 
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::Result;
 use crate::health::Health;
 use crate::mysql::stored::{self, Fix};
@@ -18,6 +18,7 @@ pub(crate) fn run(context: &ClusterContext, yes: bool) -> Result<Option<Health>>
     if !output::confirm("Save the unreadable content and replace it?", yes)? {
         return Ok(Some(Health::Degraded));
     }
+    context::note_change();
     for (_, fix) in &plan {
         if let Some(backup) = stored::apply(&context.resource, &context.own_name, fix)? {
             output::say(&format!("Saved as {}", backup.display()));

@@ -1,6 +1,6 @@
 //! `baton tune`: gives this node's server the current replication defaults. `baton doctor --fix` runs it where it is needed.
 
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::Result;
 use crate::health::Health;
 use crate::mysql::admin::tuning::{self, Tuning};
@@ -20,6 +20,7 @@ pub(crate) fn run(context: &ClusterContext) -> Result<Health> {
         output::say(&format!("[mysqld]\n{}", tuning.missing.join("\n")));
         return Ok(Health::Degraded);
     }
+    context::note_change();
     tuning.write()?;
     if tuning.has_old_sync {
         output::say(&format!(

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::sys::parallel::at_once;
@@ -100,9 +100,13 @@ pub(crate) fn baton(node: &str, arguments: &[&str], limit: Duration) -> Result<S
     Ok(connect_for(node, arguments)?.send(&request)?.stdout)
 }
 
-/// [`Node::run`] on another node.
+/// [`Node::run`] on another node. Unless that refuses, it counts as a change.
 pub(crate) fn interactive(node: &str, arguments: &[&str]) -> Result<Health> {
-    connect_for(node, arguments)?.run(arguments)
+    let health = connect_for(node, arguments)?.run(arguments)?;
+    if matches!(health, Health::Fine | Health::Critical) {
+        context::note_change();
+    }
+    Ok(health)
 }
 
 /// [`Node::query`] on all of these nodes except this one, concurrently.

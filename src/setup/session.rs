@@ -179,7 +179,7 @@ pub(crate) fn query<T: DeserializeOwned>(node: &Node, task: &Task) -> Result<T> 
     Ok(send(node, task, QUERY_LIMIT)?)
 }
 
-pub(crate) fn change(node: &Node, task: &Task) -> std::result::Result<(), Failure> {
+pub(crate) fn change<T: DeserializeOwned>(node: &Node, task: &Task) -> std::result::Result<T, Failure> {
     send(node, task, CHANGE_LIMIT)
 }
 

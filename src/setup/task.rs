@@ -108,7 +108,7 @@ fn run(task: Task) -> Result<String> {
     }
 }
 
-fn exclusively(work: impl FnOnce() -> Result<()>) -> Result<()> {
+fn exclusively<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
     let deadline = Deadline::after(Duration::from_secs(10));
     let _lock = deadline.poll("another setup task to finish", Duration::from_millis(50), || {
         try_lock(TASK_LOCK)

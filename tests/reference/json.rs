@@ -20,7 +20,7 @@ const INTRODUCTION: &str = "# JSON output and exit codes
 With `--json`, a command prints one JSON document. Later versions may add fields, but do not rename or remove any.
 In field paths, `[]` stands for each element of an array. [Monitoring](monitoring.md) has examples.
 
-A command that fails prints an object with the fields `state` and `error`, and repeats the error on stderr.
+A command that fails prints an object with the fields `state`, `error` and `changed`, and repeats the error on stderr.
 
 ## Exit codes
 
@@ -31,6 +31,10 @@ pub(super) fn page() -> String {
     [
         INTRODUCTION.to_owned(),
         exit_codes(),
+        section::<crate::cli::outcome::Outcome>(
+            "setup and the other commands that change something",
+            "One object. The text for people goes to stderr. See [Automation](automation.md).",
+        ),
         section::<Summary>("status", "One object."),
         section::<Explanation>("explain", "An array with one object for each explained node."),
         section::<Promotion>("history", "An array with one object for each promotion, newest first."),

@@ -7,9 +7,11 @@ use super::finding::Finding;
 use super::{Seen, address, fencing, fencing_levels, quorum, resource};
 use crate::cluster::Tools;
 use crate::cluster::configuration::Configuration;
+use crate::cluster::shell::Shell;
 use crate::cluster::status::{Instance, Status};
 use crate::cluster::votes::Votes;
 use crate::context::ClusterContext;
+use crate::platform::distribution::Distribution;
 use crate::sys::deadline::Deadline;
 
 /// What crmsh makes of crm-examples/three-nodes.crm.

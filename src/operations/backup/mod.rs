@@ -9,14 +9,14 @@ pub(crate) mod service;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::context::ClusterContext;
+use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::backups::{self, Reports};
 use crate::health::problems::Problem;
 use crate::mysql::backup::{BackupSettings, shared, take};
 use crate::mysql::stored;
-use crate::output::{self, Colour, Consent, Ticker};
+use crate::output::{self, ChangeReport, Colour, Consent, Ticker};
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, random};
 
@@ -39,9 +39,11 @@ pub(crate) enum Command {
         /// How far back a restore must be possible [default: 7]
         #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u16).range(1..=3660))]
         keep_days: Option<u16>,
+        #[command(flatten)]
+        report: ChangeReport,
     },
     /// Take a backup now, on a healthy replica
-    Now,
+    Now(ChangeReport),
     /// Restore the last backup and its binary logs into a scratch server, check all tables, and delete the copy
     Verify(location::Options),
     /// Stop taking backups and archiving binary logs; the files are kept
@@ -55,6 +57,7 @@ pub(crate) fn run(context: Result<ClusterContext>, command: Option<&Command>) ->
             directory,
             at,
             keep_days,
+            ..
         }) => {
             let mut context = context?;
             if !context.topology().has_replication() {
@@ -74,7 +77,7 @@ pub(crate) fn run(context: Result<ClusterContext>, command: Option<&Command>) ->
             output::say_wrapped("", &schedule(&settings));
             request(&mut context, settings)
         }
-        Some(Command::Now) => {
+        Some(Command::Now(_)) => {
             let mut context = context?;
             let settings = require_settings(&context)?;
             request(&mut context, settings)
@@ -177,6 +180,7 @@ fn print_problems(context: &ClusterContext, reports: &Reports) -> Health {
 /// Asks for a backup, and waits for it.
 fn request(context: &mut ClusterContext, mut settings: BackupSettings) -> Result<Health> {
     settings.request += 1;
+    context::note_change();
     shared::store_settings(&context.tools, &context.resource.id, &settings)?;
     output::say("Taking a backup on a replica. If you interrupt this command, the backup continues.");
     let (ticker, mut begin) = (Ticker::start(), Deadline::after(BEGIN));

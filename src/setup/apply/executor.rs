@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::{drill, pacemaker};
 use crate::cluster::shell::Shell;
-use crate::context::{ClusterContext, PATIENT};
+use crate::context::{self, ClusterContext, PATIENT};
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
 use crate::operations::standby;
@@ -119,7 +119,11 @@ impl Executor<'_> {
                 .session
                 .node(name)
                 .map_err(|error| Failure::Reported(error.to_string()))?;
-            session::change(node, &Task::Apply(changes.clone(), phase))
+            let had_effect = session::change(node, &Task::Apply(changes.clone(), phase));
+            if !matches!(had_effect, Ok(false)) {
+                context::note_change();
+            }
+            had_effect.map(drop)
         });
         // If any node may still be working, nothing must be rolled back.
         results.sort_by_key(|result| !matches!(result, Err(Failure::Unknown(_))));
@@ -127,6 +131,7 @@ impl Executor<'_> {
     }
 
     fn rebuild(&self, node: &str, from: &str, discard_old: bool) -> Result<Health> {
+        context::note_change();
         let mut arguments = vec!["rebuild", node, "--from", from, "--yes", "--for-setup"];
         arguments.extend(discard_old.then_some("--discard-old"));
         if self.session.node(node)?.run(&arguments)? >= Health::Critical || pacemaker::is_in_standby(node)? {
@@ -191,7 +196,7 @@ impl Executor<'_> {
         let is_first = |node: &&Node| self.plan.roll_back_first.contains(&node.name);
         let (first, rest): (Vec<&Node>, Vec<&Node>) = self.session.nodes.iter().partition(is_first);
         for nodes in [&first, &rest] {
-            let results = at_once(nodes, |node| session::change(node, &Task::RollBack));
+            let results = at_once(nodes, |node| session::change::<()>(node, &Task::RollBack));
             if let Some(failure) = results.into_iter().find_map(|result| result.err()) {
                 output::say_painted(Colour::Red, &Error::from(failure).to_string());
                 output::say("The rollback is incomplete, and the database may be down. To finish it by hand:");

@@ -57,10 +57,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::RestoreReplication(saved) => restored::keep(&saved.restore()),
         Change::DropAdmin(parameters) => provision::drop_admin(parameters),
         Change::CreateAccounts => provision::create_replication_accounts(&pacemaker::context()?.resource.parameters),
-        Change::WriteAccountScript(host) => {
-            let script = provision::copy_local_accounts(&pacemaker::context()?.resource.parameters, host)?;
-            files::install(Path::new(ACCOUNT_SCRIPT), script.as_bytes(), 0o600)
-        }
+        Change::WriteAccountScript(host) => write_account_script(host),
         Change::AwaitData(parameters) => provision::await_data(parameters),
         Change::CancelAwaitData(parameters) => provision::cancel_await_data(parameters),
         Change::RequireCompleteData if has_complete_data()? => Ok(()),
@@ -108,6 +105,11 @@ pub(crate) fn restore_hosts() -> Result<()> {
 
 fn run(command: &Command) -> Result<()> {
     command.output(Deadline::after(COMMAND_LIMIT)).map(drop)
+}
+
+fn write_account_script(host: &str) -> Result<()> {
+    let script = provision::copy_local_accounts(&pacemaker::context()?.resource.parameters, host)?;
+    files::install(Path::new(ACCOUNT_SCRIPT), script.as_bytes(), 0o600)
 }
 
 fn validate_options(parameters: &Parameters) -> Result<()> {

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::files::{backup_of, needs_backup};
+use super::footprint::Footprint;
 use super::{host, pacemaker, restored};
 use crate::cluster::corosync;
 use crate::error::{Error, Result};
@@ -26,7 +27,14 @@ use crate::sys::files;
 /// Readable only by root, since it holds the previous content of secret files.
 const JOURNAL: &str = "/var/lib/baton/setup/rollback.json";
 
-pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<()> {
+/// Returns whether that had any effect.
+pub(crate) fn apply(changes: &[Change], phase: Phase) -> Result<bool> {
+    let before = Footprint::of(changes);
+    apply_in(phase, changes)?;
+    Ok(before.was_changed_by(changes))
+}
+
+fn apply_in(phase: Phase, changes: &[Change]) -> Result<()> {
     match phase {
         Phase::Permanent => commit().and_then(|()| changes.iter().try_for_each(host::apply)),
         Phase::Completion | Phase::Removal => changes.iter().try_for_each(host::apply),

@@ -6,6 +6,7 @@ pub(super) mod executor;
 mod fencing_levels;
 mod files;
 mod first_election;
+mod footprint;
 pub(super) mod host;
 pub(super) mod journal;
 mod pacemaker;

@@ -123,24 +123,13 @@ impl File {
 }
 
 pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
-    let (datadir, unit) = (Path::new(&server.datadir), server.packaging().unit());
+    let datadir = Path::new(&server.datadir);
     let plugin_dir = server
         .settings
         .as_ref()
         .map_or("", |settings| settings.variable("plugin_dir"));
     let mut found = security_policy(datadir)?;
-    let mut paths = BTreeSet::from_iter(apparmor::files());
-    for place in server.distribution.configuration().into_iter().map(Path::new) {
-        paths.extend(place.is_file().then(|| place.to_owned()));
-        list(place, &mut paths);
-    }
-    list(Path::new(&format!("/etc/systemd/system/{unit}.d")), &mut paths);
-    // Debian's link to the server's own file.
-    paths.retain(|path| {
-        !path
-            .read_link()
-            .is_ok_and(|target| target.starts_with("/etc/alternatives"))
-    });
+    let mut paths = configuration(server);
     let mut places = BTreeSet::from([datadir.to_owned()]);
     let persisted = server.settings.iter().flat_map(|settings| &settings.persisted);
     let persisted = persisted.map(|(name, value)| (name.as_str(), value.as_str()));
@@ -197,6 +186,20 @@ pub(crate) fn collect(server: &Installed) -> Result<ServerFiles> {
     }
     found.directories = directories(places.union(&paths))?;
     Ok(found)
+}
+
+/// The option files, the unit's drop-ins and the AppArmor profile.
+fn configuration(server: &Installed) -> BTreeSet<PathBuf> {
+    let mut paths = BTreeSet::from_iter(apparmor::files());
+    for place in server.distribution.configuration().into_iter().map(Path::new) {
+        paths.extend(place.is_file().then(|| place.to_owned()));
+        list(place, &mut paths);
+    }
+    let unit = server.packaging().unit();
+    list(Path::new(&format!("/etc/systemd/system/{unit}.d")), &mut paths);
+    // Debian's link to the server's own file.
+    paths.retain(|path| !path.read_link().is_ok_and(|it| it.starts_with("/etc/alternatives")));
+    paths
 }
 
 /// What AppArmor and SELinux need besides files.

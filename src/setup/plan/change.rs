@@ -213,12 +213,7 @@ impl Change {
     /// The equivalent shell commands for `--dry-run`, without secrets.
     pub(crate) fn commands(&self, shell: Shell) -> String {
         match self {
-            Change::InstallBaton => format!(
-                "# Unless they exist: {}, {}, {}",
-                install::INSTALLED,
-                install::HANDOVER_FILE,
-                install::LINKS.join(", ")
-            ),
+            Change::InstallBaton => install_comment(),
             Change::EnableRepository(id) => dnf::enable_command(id).join(" "),
             Change::InstallPackages(_, packages) if packages.is_empty() => "# All packages are installed.".to_owned(),
             Change::InstallPackages(distribution, packages) => {
@@ -233,7 +228,7 @@ impl Change {
             Change::CreateDirectories(directories) => mkdir(directories),
             Change::Link(path, target) => format!("ln -sf {} {}", target.display(), path.display()),
             Change::AddHost(ip, name) => format!("echo '{ip} {name}' >>/etc/hosts"),
-            Change::EditFirewall(edit, all) => Vec::from_iter(all.iter().map(|it| it.shell_command(*edit))).join("\n"),
+            Change::EditFirewall(edit, openings) => edit_firewall(*edit, openings),
             Change::ImportSelinuxRules(rules) => with_input("semanage import", &rules.join("\n")),
             Change::ValidateOptions(_) => "# Let the server check its option files.".to_owned(),
             Change::ReloadCertificate(_) => "# Make the server reload its certificate.".to_owned(),
@@ -261,11 +256,7 @@ impl Change {
             Change::AwaitVips => "# Wait until the virtual IPs are running.".to_owned(),
             Change::SaveClone(id) => format!("cibadmin --query --xpath \"//*[@id='{id}']\" >{ADOPTED_RESOURCE}"),
             Change::StopClone(id) => shell.stop(id),
-            Change::RestoreClone(id) => {
-                format!(
-                    "cibadmin --replace --scope resources --xml-file {ADOPTED_RESOURCE}\ncrm_resource --cleanup --resource {id}"
-                )
-            }
+            Change::RestoreClone(id) => restore_clone(id),
             Change::Unstandby(node) => standby(node, "--delete"),
             Change::DeleteNode(node) => format!("crm_node --force --remove {node}"),
             Change::DeleteNodeResources(node) => format!("# Delete the fence devices and constraints of {node}."),
@@ -287,6 +278,21 @@ impl Change {
             | Change::WriteAccountScript(_) => format!("# {}", self.summary().unwrap_or_default()),
         }
     }
+}
+
+fn install_comment() -> String {
+    let (binary, unit, links) = (install::INSTALLED, install::HANDOVER_FILE, install::LINKS.join(", "));
+    format!("# Unless they exist: {binary}, {unit}, {links}")
+}
+
+fn restore_clone(id: &str) -> String {
+    format!(
+        "cibadmin --replace --scope resources --xml-file {ADOPTED_RESOURCE}\ncrm_resource --cleanup --resource {id}"
+    )
+}
+
+fn edit_firewall(edit: Edit, openings: &[Opening]) -> String {
+    Vec::from_iter(openings.iter().map(|it| it.shell_command(edit))).join("\n")
 }
 
 fn admitted(openings: &[Opening]) -> Option<String> {
