@@ -23,7 +23,9 @@ pub(crate) fn files() -> Vec<PathBuf> {
     let more = std::fs::read_dir(directory.join("tunables/alias.d"));
     let more = more.into_iter().flatten().flatten().map(|entry| entry.path());
     for path in more.chain([directory.join("tunables/alias")]) {
-        if has_server_alias(&std::fs::read_to_string(&path).unwrap_or_default()) {
+        if path.extension().is_none_or(|end| end != "orig")
+            && has_server_alias(&std::fs::read_to_string(&path).unwrap_or_default())
+        {
             found.push(path);
         }
     }

@@ -1,6 +1,7 @@
 //! The nodes' lines in /etc/hosts, which keep the cluster independent of DNS.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io::Write;
 use std::net::IpAddr;
 use std::path::Path;
@@ -9,6 +10,7 @@ use crate::error::{Error, Result};
 use crate::sys::{files, resolve};
 
 const HOSTS: &str = "/etc/hosts";
+const MARK: &str = " # baton";
 /// The templates of cloud-init name this setting in their header.
 const CLOUD_INIT_SETTING: &str = "manage_etc_hosts";
 
@@ -24,8 +26,26 @@ pub(crate) fn add(ip: IpAddr, name: &str) -> Result<()> {
     }
     let separator = if text()?.ends_with('\n') { "" } else { "\n" };
     let file = files::append_regular(Path::new(HOSTS));
-    let appended = file.and_then(|mut file| writeln!(file, "{separator}{ip} {name}"));
+    let appended = file.and_then(|mut file| writeln!(file, "{separator}{ip} {name}{MARK}"));
     appended.map_err(|error| Error::file("cannot write", HOSTS, error))
+}
+
+/// Deletes the line that [`add`] wrote. A new machine of that name may have another address.
+pub(crate) fn remove(name: &str) -> Result<()> {
+    let (before, end) = (
+        files::read(Path::new(HOSTS))?.unwrap_or_default(),
+        format!(" {name}{MARK}\n"),
+    );
+    let lines = before.split_inclusive(|byte| *byte == b'\n');
+    let after = Vec::from_iter(lines.filter(|line| !line.ends_with(end.as_bytes()))).concat();
+    if after == before {
+        return Ok(());
+    }
+    // Without a moment in which the file is empty.
+    let overwrite = |mut file: File| file.write_all(&after).and_then(|()| file.set_len(after.len() as u64));
+    let file = File::options().write(true).open(HOSTS);
+    file.and_then(overwrite)
+        .map_err(|error| Error::file("cannot write", HOSTS, error))
 }
 
 /// The command that adds a line for good.

@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::apply::executor::Executor;
 use super::cloud;
 use super::facts::node::{self, NodeFacts, Query};
-use super::facts::ports::Link;
 use super::fence::FenceDevice;
 use super::monitoring;
 use super::names::{Names, is_this_host};
@@ -203,9 +202,7 @@ fn probe(session: &Session, layout: &mut Layout<'_>) -> Result<Vec<Problem>> {
         ));
     }
     if !layout.nodes.iter().all(|node| node.in_cluster) {
-        for link in [Link::First, Link::Second] {
-            problems.extend(session.blocked_ports(layout, link)?);
-        }
+        problems.extend(session.blocked_ports(&layout.port_checks(), |node| layout.openings(node))?);
     }
     Ok(problems)
 }

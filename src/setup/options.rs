@@ -368,6 +368,13 @@ fn adoptable_resource(configuration: &Configuration) -> Result<Resource> {
         ADOPTABLE_AGENTS.contains(&resource.agent.as_str()) && resource.topology() == Topology::SinglePrimary
     });
     if let [only] = &found[..] {
+        let mut all = configuration.resources().into_iter();
+        if let Some(other) = all.find(|it| it.top == only.top && it.id != only.id) {
+            return Err(Error::State(format!(
+                "--adopt replaces the clone {}, which also contains {}: move that resource out of it first",
+                only.top, other.id
+            )));
+        }
         return Ok(only.clone());
     }
     let (agents, count) = (ADOPTABLE_AGENTS.join(" or "), found.len());

@@ -6,16 +6,16 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::facts::node::{NodeFacts, Query};
-use super::facts::ports::{self, Link, PortProbe};
+use super::facts::ports::{self, PortCheck, PortProbe};
 use super::fence;
 use super::names::{self, Names};
-use super::plan::layout::Layout;
 use super::spec::ClusterSpec;
 use super::task::{self, COMMAND_LOCK, Task};
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::problems::Problem;
 use crate::output;
+use crate::platform::host_firewall::Opening;
 use crate::remote::{self, Node, join};
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
@@ -155,23 +155,27 @@ impl Session {
         at_once(&self.nodes, check).concat()
     }
 
-    pub(crate) fn blocked_ports(&self, layout: &Layout<'_>, link: Link) -> Result<Vec<Problem>> {
-        let (spec, port, members) = (layout.spec, layout.server.port, &link.members(&layout.members));
-        let mut problems = Vec::new();
-        for duration in PROBE_DURATIONS {
-            let reports = at_once(members, |member| {
-                query(
-                    self.node(&member.name)?,
-                    &Task::ProbePorts(PortProbe::new(spec, link, member, members, port, duration)),
-                )
-            });
-            let reports = reports.into_iter().collect::<Result<Vec<_>>>()?;
-            problems = ports::blocked(link, members, &reports, |node| layout.openings(node));
-            if problems.is_empty() {
-                break;
+    /// `openings`: the rules that a node is yet to get.
+    pub(crate) fn blocked_ports(
+        &self,
+        checks: &[PortCheck],
+        openings: impl Fn(&str) -> Vec<Opening>,
+    ) -> Result<Vec<Problem>> {
+        let mut all = Vec::new();
+        for check in checks {
+            let mut problems = Vec::new();
+            for duration in PROBE_DURATIONS {
+                let run = |(node, probe): &(&str, PortProbe)| query(self.node(node)?, &Task::ProbePorts(probe.clone()));
+                let reports = at_once(&check.probes(duration), run);
+                let reports = reports.into_iter().collect::<Result<Vec<_>>>()?;
+                problems = ports::blocked(check.link, &check.members, &reports, &openings);
+                if problems.is_empty() {
+                    break;
+                }
             }
+            all.extend(problems);
         }
-        Ok(problems)
+        Ok(all)
     }
 }
 

@@ -1,12 +1,10 @@
 //! firewalld's permanent configuration: a fenced node comes back without the rules that it had only at run time.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 
 use ipnet::IpNet;
-use nix::sys::socket::SockaddrStorage;
 
-use super::{Edit, HostFirewall, Opening, Rule, TOOL_LIMIT, Tool, Verdict, Zone, network, port_range};
+use super::{Edit, HostFirewall, Interfaces, Opening, Rule, TOOL_LIMIT, Tool, Verdict, Zone, network, port_range};
 use crate::error::{Error, Result};
 use crate::platform::systemd;
 use crate::sys::command::Command;
@@ -14,7 +12,7 @@ use crate::sys::deadline::Deadline;
 
 const UNIT: &str = "firewalld.service";
 
-pub(super) fn read(main_interface: Option<&str>) -> Result<Option<HostFirewall>> {
+pub(super) fn read(interfaces: &Interfaces<'_>) -> Result<Option<HostFirewall>> {
     if !systemd::is_active(UNIT) {
         let problem = "firewalld is stopped, but starts at the next boot, such as after fencing. Run `systemctl start \
                        firewalld` or `systemctl disable firewalld`";
@@ -42,9 +40,9 @@ pub(super) fn read(main_interface: Option<&str>) -> Result<Option<HostFirewall>>
                 .map(|it| (it, name)),
         );
     }
-    sources.extend(subnets()?.into_iter().map(|(interface, it)| (it, name_of(&interface))));
+    sources.extend(interfaces.subnets.iter().map(|(it, name)| (*it, name_of(name))));
     let mut zones: BTreeMap<&String, Zone> = BTreeMap::new();
-    let rest = name_of(main_interface.unwrap_or_default());
+    let rest = name_of(interfaces.main);
     for name in sources.iter().map(|(_, name)| *name).chain([rest]) {
         if !zones.contains_key(name) {
             let text = permanent.get(name).map_or("", String::as_str);
@@ -65,24 +63,6 @@ fn ask(arguments: &[&str]) -> Result<String> {
 
 fn ports_of_service(name: &str) -> Result<String> {
     ask(&["--permanent", "--service", name, "--get-ports"])
-}
-
-/// The subnets of this node, each with its interface.
-fn subnets() -> Result<Vec<(String, IpNet)>> {
-    let ip = |address: SockaddrStorage| {
-        let v4 = address.as_sockaddr_in().map(|it| IpAddr::from(it.ip()));
-        v4.or(address.as_sockaddr_in6().map(|it| it.ip().into()))
-    };
-    let mut found = Vec::new();
-    for own in nix::ifaddrs::getifaddrs().map_err(|errno| Error::os("listing the network interfaces", errno))? {
-        if let (Some(address), Some(mask)) = (own.address.and_then(ip), own.netmask.and_then(ip))
-            && let Ok(subnet) = IpNet::with_netmask(address, mask)
-            && !address.is_loopback()
-        {
-            found.push((own.interface_name, subnet.trunc()));
-        }
-    }
-    Ok(found)
 }
 
 /// The indented lines below each zone's name.
@@ -127,14 +107,16 @@ fn zone(name: &str, text: &str, ports_of_service: impl Fn(&str) -> Result<String
     })
 }
 
-/// Each with its priority. A source that is no address, such as an ipset, is given the benefit of the doubt.
+/// Each with its priority. A source that is no address, such as an ipset, makes the rule count for nothing.
 fn rich_rule(line: &str, ports_of_service: impl Fn(&str) -> Result<String>) -> Result<Vec<(i32, Rule)>> {
     let value = |key: &str| Some(line.split_once(&format!(" {key}=\""))?.1.split_once('"')?.0);
     let has = |word: &str| line.split(' ').any(|it| it == word);
     let [from, to] = ["source address", "destination address"].map(|key| value(key).and_then(network));
-    let verdict = if has("accept") {
+    let verdict = if has("source") && from.is_none() {
+        return Ok(Vec::new());
+    } else if has("accept") {
         Verdict::Allowed
-    } else if (has("reject") || has("drop")) && (from.is_some() || !has("source")) {
+    } else if has("reject") || has("drop") {
         Verdict::Denied
     } else {
         return Ok(Vec::new());
@@ -219,5 +201,18 @@ trusted
             let found = firewall.verdict(network(from).unwrap(), [192, 0, 2, 100].into(), port);
             assert_eq!(found, verdict, "{from} {port}");
         }
+        let firewall = HostFirewall {
+            zones: vec![(source, zone("internal", "", service).unwrap())],
+            ..firewall
+        };
+        let openings = firewall.openings(
+            network("10.8.0.0/15").unwrap(),
+            [192, 0, 2, 100].into(),
+            Port::Tcp(3306),
+        );
+        assert_eq!(
+            Vec::from_iter(openings.iter().map(|it| &it.zone)),
+            ["internal", "public"]
+        );
     }
 }

@@ -9,9 +9,10 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
+use nix::sys::socket::SockaddrStorage;
 use serde::{Deserialize, Serialize};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
@@ -28,6 +29,13 @@ impl Tool {
         match self {
             Tool::Ufw => "ufw",
             Tool::Firewalld => "firewalld",
+        }
+    }
+
+    pub(crate) fn list_command(self) -> &'static str {
+        match self {
+            Tool::Ufw => "ufw status numbered",
+            Tool::Firewalld => "firewall-cmd --permanent --list-all-zones",
         }
     }
 }
@@ -54,20 +62,20 @@ impl fmt::Display for Port {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Verdict {
     Allowed,
-    /// By a rule.
-    Denied,
     /// No rule allows it.
     Closed,
+    /// By a rule.
+    Denied,
 }
 
 /// The rules that will be in force after the next boot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HostFirewall {
     pub(crate) tool: Tool,
-    /// The first one that has a source decides. ufw has only `rest`.
+    /// The first one that has a source decides. With ufw, a zone has the rules that apply to one interface.
     zones: Vec<(IpNet, Zone)>,
     rest: Zone,
 }
@@ -98,29 +106,73 @@ impl Rule {
     }
 }
 
-impl HostFirewall {
-    /// None if this node has neither firewall. `interface` is where packets from other networks arrive.
-    pub(crate) fn of_this_node(interface: Option<&str>) -> Result<Option<HostFirewall>> {
-        match firewalld::read(interface)? {
-            Some(firewall) => Ok(Some(firewall)),
-            None => ufw::read(),
-        }
-    }
-
-    fn zone(&self, from: IpNet) -> &Zone {
-        let mut zones = self.zones.iter();
-        let found = zones.find(|(source, _)| source.contains(&from));
-        found.map_or(&self.rest, |(_, zone)| zone)
-    }
-
-    pub(crate) fn verdict(&self, from: IpNet, to: IpAddr, port: Port) -> Verdict {
-        let zone = self.zone(from);
+impl Zone {
+    fn verdict(&self, from: IpNet, to: IpAddr, port: Port) -> Verdict {
         let matches = |rule: &&Rule| {
             rule.covers(port)
                 && rule.from.is_none_or(|it| it.contains(&from))
                 && rule.to.is_none_or(|it| it.contains(&to))
         };
-        zone.rules.iter().find(matches).map_or(zone.otherwise, |it| it.verdict)
+        self.rules.iter().find(matches).map_or(self.otherwise, |it| it.verdict)
+    }
+}
+
+/// Where packets arrive.
+struct Interfaces<'a> {
+    /// The subnets of this node, each with its interface.
+    subnets: Vec<(IpNet, String)>,
+    /// That of the default route, for all other networks.
+    main: &'a str,
+}
+
+impl HostFirewall {
+    /// None if this node has neither firewall. `interface` is where packets from other networks arrive.
+    pub(crate) fn of_this_node(interface: Option<&str>) -> Result<Option<HostFirewall>> {
+        let (subnets, main) = (subnets()?, interface.unwrap_or_default());
+        let interfaces = Interfaces { subnets, main };
+        match firewalld::read(&interfaces)? {
+            Some(firewall) => Ok(Some(firewall)),
+            None => ufw::read(&interfaces),
+        }
+    }
+
+    /// The zones that packets from this network arrive in, each with its part of the network.
+    fn zones_of(&self, from: IpNet) -> Vec<(IpNet, &Zone)> {
+        let mut found = Vec::new();
+        for (source, zone) in &self.zones {
+            if source.contains(&from) {
+                found.push((from, zone));
+                return found;
+            } else if from.contains(source) {
+                found.push((*source, zone));
+            }
+        }
+        found.push((from, &self.rest));
+        found
+    }
+
+    /// The worst one for any part of the network.
+    pub(crate) fn verdict(&self, from: IpNet, to: IpAddr, port: Port) -> Verdict {
+        let zones = self.zones_of(from).into_iter();
+        let verdicts = zones.map(|(part, zone)| zone.verdict(part, to, port));
+        verdicts.max().unwrap_or(Verdict::Closed)
+    }
+
+    /// The rules that would admit this network wherever no rule decides yet.
+    pub(crate) fn openings(&self, from: IpNet, to: IpAddr, port: Port) -> Vec<Opening> {
+        let mut openings = Vec::new();
+        for (part, zone) in self.zones_of(from) {
+            let opening = Opening {
+                tool: self.tool,
+                zone: zone.name.clone(),
+                from,
+                port,
+            };
+            if zone.verdict(part, to, port) == Verdict::Closed && !openings.contains(&opening) {
+                openings.push(opening);
+            }
+        }
+        openings
     }
 
     /// The sources of the rules that allow this port by its number, and not along with all others.
@@ -131,22 +183,13 @@ impl HostFirewall {
         for (of_zone, zone) in zones.chain([(everyone.to_vec(), &self.rest)]) {
             for rule in &zone.rules {
                 if rule.verdict == Verdict::Allowed && rule.ports.is_some() && rule.covers(port) {
-                    sources.extend(rule.from.map_or(of_zone.clone(), |from| vec![from]));
+                    sources.extend(of_zone.iter().filter_map(|source| common(*source, rule.from)));
                 }
             }
         }
         sources.sort();
         sources.dedup();
         sources
-    }
-
-    pub(crate) fn opening(&self, from: IpNet, port: Port) -> Opening {
-        Opening {
-            tool: self.tool,
-            zone: self.zone(from).name.clone(),
-            from,
-            port,
-        }
     }
 }
 
@@ -166,12 +209,8 @@ pub(crate) enum Edit {
 }
 
 impl Opening {
-    /// The source, without the prefix length of a single address.
     pub(crate) fn source(&self) -> String {
-        if self.from.prefix_len() == self.from.max_prefix_len() {
-            return self.from.addr().to_string();
-        }
-        self.from.to_string()
+        shown(self.from)
     }
 
     fn commands(&self, edit: Edit) -> Vec<Vec<String>> {
@@ -196,6 +235,42 @@ impl Opening {
     }
 }
 
+/// Without the prefix length of a single address.
+pub(crate) fn shown(network: IpNet) -> String {
+    if network.prefix_len() == network.max_prefix_len() {
+        return network.addr().to_string();
+    }
+    network.to_string()
+}
+
+fn subnets() -> Result<Vec<(IpNet, String)>> {
+    let ip = |address: SockaddrStorage| {
+        let v4 = address.as_sockaddr_in().map(|it| IpAddr::from(it.ip()));
+        v4.or(address.as_sockaddr_in6().map(|it| it.ip().into()))
+    };
+    let mut found = Vec::new();
+    for own in nix::ifaddrs::getifaddrs().map_err(|errno| Error::os("listing the network interfaces", errno))? {
+        if let (Some(address), Some(mask)) = (own.address.and_then(ip), own.netmask.and_then(ip))
+            && let Ok(subnet) = IpNet::with_netmask(address, mask)
+            && !address.is_loopback()
+        {
+            // An address may have a label, such as eth0:1.
+            let name = own.interface_name.split(':').next().unwrap_or_default();
+            found.push((subnet.trunc(), name.to_owned()));
+        }
+    }
+    Ok(found)
+}
+
+/// The part of a network that a rule's source has too.
+fn common(network: IpNet, source: Option<IpNet>) -> Option<IpNet> {
+    match source {
+        Some(source) if network.contains(&source) => Some(source),
+        Some(source) if !source.contains(&network) => None,
+        _ => Some(network),
+    }
+}
+
 /// One port, or a range with a colon or a hyphen.
 fn port_range(text: &str) -> Option<RangeInclusive<u16>> {
     let (first, last) = text.split_once([':', '-']).unwrap_or((text, text));
@@ -213,10 +288,16 @@ mod tests {
     use super::*;
 
     impl HostFirewall {
-        /// ufw with its default policy, and these rules in its stored form.
+        /// ufw with its default policy, and these rules in its stored form. The node also has a VPN, `wg0`.
         pub(crate) fn example(tuples: &[&str]) -> HostFirewall {
             let rules = String::from_iter(tuples.iter().map(|it| format!("### tuple ### {it}\n")));
-            ufw::parse("DEFAULT_INPUT_POLICY=\"DROP\"", &rules)
+            let subnets = [("192.0.2.0/24", "eth0"), ("10.8.0.0/24", "wg0")];
+            let subnets = subnets.map(|(it, name)| (network(it).unwrap(), name.to_owned())).into();
+            ufw::parse(
+                "DEFAULT_INPUT_POLICY=\"DROP\"",
+                &rules,
+                &Interfaces { subnets, main: "eth0" },
+            )
         }
     }
 }

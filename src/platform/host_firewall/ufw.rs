@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use super::{Edit, HostFirewall, Opening, Rule, Tool, Verdict, Zone, network, port_range};
+use super::{Edit, HostFirewall, Interfaces, Opening, Rule, Tool, Verdict, Zone, network, port_range};
 use crate::error::Result;
 use crate::sys::files;
 
-pub(super) fn read() -> Result<Option<HostFirewall>> {
+pub(super) fn read(interfaces: &Interfaces<'_>) -> Result<Option<HostFirewall>> {
     let text = |path: &str| -> Result<String> {
         Ok(String::from_utf8_lossy(&files::read(Path::new(path))?.unwrap_or_default()).into_owned())
     };
@@ -15,7 +15,7 @@ pub(super) fn read() -> Result<Option<HostFirewall>> {
         return Ok(None);
     }
     let rules = text("/etc/ufw/user.rules")? + &text("/etc/ufw/user6.rules")?;
-    Ok(Some(parse(&text("/etc/default/ufw")?, &rules)))
+    Ok(Some(parse(&text("/etc/default/ufw")?, &rules, interfaces)))
 }
 
 fn is_set(settings: &str, name: &str, wanted: &str) -> bool {
@@ -23,30 +23,33 @@ fn is_set(settings: &str, name: &str, wanted: &str) -> bool {
     pairs.any(|(key, value)| key == name && value.trim().trim_matches('"').eq_ignore_ascii_case(wanted))
 }
 
-pub(super) fn parse(defaults: &str, rules: &str) -> HostFirewall {
-    let tuples = rules.lines().filter_map(|line| line.strip_prefix("### tuple ### "));
+pub(super) fn parse(defaults: &str, rules: &str, interfaces: &Interfaces<'_>) -> HostFirewall {
     let is_open = is_set(defaults, "DEFAULT_INPUT_POLICY", "ACCEPT");
+    let zone = |interface: &str| {
+        let tuples = rules.lines().filter_map(|line| line.strip_prefix("### tuple ### "));
+        Zone {
+            name: String::new(),
+            rules: tuples.flat_map(|tuple| rules_of(tuple, interface)).collect(),
+            otherwise: if is_open { Verdict::Allowed } else { Verdict::Closed },
+        }
+    };
     HostFirewall {
         tool: Tool::Ufw,
-        zones: Vec::new(),
-        rest: Zone {
-            name: String::new(),
-            rules: tuples.flat_map(rules_of).collect(),
-            otherwise: if is_open { Verdict::Allowed } else { Verdict::Closed },
-        },
+        zones: interfaces.subnets.iter().map(|(it, name)| (*it, zone(name))).collect(),
+        rest: zone(interfaces.main),
     }
 }
 
 /// `ACTION PROTOCOL PORTS DESTINATION SOURCE_PORT SOURCE [APPLICATION APPLICATION] DIRECTION[_INTERFACE] [comment=HEX]`
-fn rules_of(tuple: &str) -> Vec<Rule> {
+fn rules_of(tuple: &str, interface: &str) -> Vec<Rule> {
     let words = Vec::from_iter(tuple.split(' ').filter(|word| !word.starts_with("comment=")));
     let [action, protocol, ports, to, "any", from, .., direction] = words[..] else {
         return Vec::new();
     };
     let verdict = match action.split('_').next() {
+        _ if direction != "in" && direction.strip_prefix("in_") != Some(interface) => return Vec::new(),
         Some("allow" | "limit") => Verdict::Allowed,
-        // Such a rule is usually about the public interface, and says nothing of the others.
-        Some("deny" | "reject") if direction == "in" => Verdict::Denied,
+        Some("deny" | "reject") => Verdict::Denied,
         _ => return Vec::new(),
     };
     let rule = |ports: &str| Rule {
@@ -56,11 +59,7 @@ fn rules_of(tuple: &str) -> Vec<Rule> {
         ports: port_range(ports),
         verdict,
     };
-    ports
-        .split(',')
-        .filter(|_| direction.starts_with("in"))
-        .map(rule)
-        .collect()
+    ports.split(',').map(rule).collect()
 }
 
 pub(super) fn command(opening: &Opening, edit: Edit) -> Vec<String> {
@@ -83,13 +82,14 @@ mod tests {
         let firewall = HostFirewall::example(&[
             "deny any any 0.0.0.0/0 any 10.1.0.7 in",
             "deny any any 0.0.0.0/0 any 0.0.0.0/0 in_eth9",
-            "allow_log tcp 80,3300:3310 0.0.0.0/0 any 10.1.0.0/16 in_eth1 comment=617070",
+            "allow_log tcp 80,3300:3310 0.0.0.0/0 any 10.1.0.0/16 in_eth0 comment=617070",
             "allow any 3306 192.0.2.11 any 10.2.0.0/16 in",
             "allow tcp 3306 0.0.0.0/0 any 10.3.0.0/16 out",
             "route:allow tcp 3306 0.0.0.0/0 any 10.3.0.0/16 in",
             "allow udp 3306 0.0.0.0/0 any 10.3.0.0/16 in",
             "allow tcp 22 0.0.0.0/0 any 0.0.0.0/0 OpenSSH - in",
             "allow any any 0.0.0.0/0 any 10.4.0.1 in",
+            "allow tcp 3306 0.0.0.0/0 any 0.0.0.0/0 in_wg0",
         ]);
         for (from, to, verdict) in [
             ("10.1.0.7", "192.0.2.100", Verdict::Denied),
@@ -97,12 +97,13 @@ mod tests {
             ("10.2.0.1", "192.0.2.11", Verdict::Allowed),
             ("10.2.0.1", "192.0.2.100", Verdict::Closed),
             ("10.3.0.1", "192.0.2.100", Verdict::Closed),
+            ("10.8.0.5", "192.0.2.100", Verdict::Allowed),
             ("10.4.0.1", "192.0.2.100", Verdict::Allowed),
         ] {
             let found = firewall.verdict(network(from).unwrap(), to.parse().unwrap(), Port::Tcp(3306));
             assert_eq!(found, verdict, "{from} {to}");
         }
-        let named = ["10.1.0.0/16", "10.2.0.0/16"].map(|it| network(it).unwrap());
+        let named = ["10.1.0.0/16", "10.2.0.0/16", "10.8.0.0/24"].map(|it| network(it).unwrap());
         assert_eq!(firewall.sources_for(Port::Tcp(3306)), named);
     }
 }

@@ -60,11 +60,15 @@ fn apply(cibadmin: Command, cib: &Configuration, objects: &[Object]) -> Result<(
     if output.status.success() {
         return Ok(());
     }
-    Err(Error::State(format!(
+    let mut message = format!(
         "Pacemaker rejected the configuration ({}): {}",
         output.status,
         output.stderr.trim()
-    )))
+    );
+    if message.contains("schema") {
+        message += ". If an old Pacemaker created this cluster, run first: cibadmin --upgrade --force";
+    }
+    Err(Error::State(message))
 }
 
 /// Pacemaker accepts any parameter, and most agents ignore a mistyped one.

@@ -7,9 +7,11 @@ use crate::cluster::shell::Shell;
 use crate::context::{self, ClusterContext, PATIENT};
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
+use crate::health::problems::Problem;
 use crate::operations::standby;
 use crate::output::{self, Colour, Ticker};
 use crate::remote::Node;
+use crate::setup::facts::ports::PortCheck;
 use crate::setup::fence::{self, FenceDevice};
 use crate::setup::plan::change::Change;
 use crate::setup::plan::checks::LEAVE_BY_HAND;
@@ -97,6 +99,7 @@ impl Executor<'_> {
         let _ticker = (!matches!(step.action, Action::Drill(_))).then(Ticker::start);
         let result = match &step.action {
             Action::Changes(nodes) => return self.apply(nodes, step.phase).map(|()| Health::Fine),
+            Action::CheckPorts(checks) => self.check_ports(checks),
             Action::Evacuate { node, resource } => {
                 ClusterContext::find(Some(resource), PATIENT).and_then(|mut context| standby::stop(&mut context, node))
             }
@@ -128,6 +131,15 @@ impl Executor<'_> {
         // If any node may still be working, nothing must be rolled back.
         results.sort_by_key(|result| !matches!(result, Err(Failure::Unknown(_))));
         results.into_iter().collect()
+    }
+
+    fn check_ports(&self, checks: &[PortCheck]) -> Result<Health> {
+        let problems = self.session.blocked_ports(checks, |_| Vec::new())?;
+        if problems.is_empty() {
+            return Ok(Health::Fine);
+        }
+        problems.iter().for_each(Problem::print);
+        Err(Error::State("the nodes cannot reach each other".to_owned()))
     }
 
     fn rebuild(&self, node: &str, from: &str, discard_old: bool) -> Result<Health> {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use nix::fcntl::OFlag;
 
 use crate::error::{Error, Result};
-use crate::platform::selinux;
+use crate::platform::{apparmor, selinux};
 use crate::setup::facts::server_files::{Directory, File, Owner};
 use crate::sys::files;
 
@@ -36,6 +36,10 @@ fn set_access(path: &Path, owner: Owner, mode: u32) -> Result<()> {
 pub(super) fn backup_of(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".before-baton");
+    // AppArmor would load it as a second profile, unless it has one of a few known endings.
+    if path.starts_with(apparmor::DIRECTORY) {
+        name.push(".orig");
+    }
     name.into()
 }
 

@@ -40,6 +40,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::CreateDirectories(directories) => directories.iter().try_for_each(written::create_directory),
         Change::Link(path, target) => written::link(path, target).and_then(|()| reload(path)),
         Change::AddHost(ip, name) => hosts::add(*ip, name),
+        Change::RemoveHost(name) => hosts::remove(name),
         Change::EditFirewall(edit, openings) => openings.iter().try_for_each(|it| it.apply(*edit)),
         Change::ImportSelinuxRules(rules) => selinux::import(rules),
         Change::RemoveFile(path) => files::remove(path).and_then(|()| reload(path)),

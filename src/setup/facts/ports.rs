@@ -61,7 +61,7 @@ impl Link {
     }
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct PortProbe {
     link: Link,
     own: IpAddr,
@@ -88,30 +88,47 @@ enum Attempt {
     Sent,
 }
 
-impl PortProbe {
-    pub(crate) fn new(
-        spec: &ClusterSpec,
-        link: Link,
-        from: &Member,
-        members: &[Member],
-        port: u16,
-        duration: Duration,
-    ) -> PortProbe {
-        let mut targets = Vec::new();
-        for to in members.iter().filter(|to| *to != from) {
-            for Port::Tcp(number) | Port::Udp(number) in link.ports(spec, from, to, port) {
-                targets.push(SocketAddr::new(to.address, number));
+/// The test of one link.
+pub(crate) struct PortCheck {
+    pub(crate) link: Link,
+    pub(crate) members: Vec<Member>,
+    /// What each member must reach.
+    targets: Vec<Vec<SocketAddr>>,
+}
+
+impl PortCheck {
+    pub(crate) fn new(spec: &ClusterSpec, link: Link, members: &[Member], database_port: u16) -> PortCheck {
+        let members = link.members(members);
+        let targets_of = |from: &Member| {
+            let mut targets = Vec::new();
+            for to in members.iter().filter(|to| *to != from) {
+                for Port::Tcp(number) | Port::Udp(number) in link.ports(spec, from, to, database_port) {
+                    targets.push(SocketAddr::new(to.address, number));
+                }
             }
-        }
-        let own = from.address;
-        PortProbe {
-            link,
-            own,
-            targets,
-            duration,
-        }
+            targets
+        };
+        let targets = members.iter().map(targets_of).collect();
+        PortCheck { link, members, targets }
     }
 
+    /// Each with the name of the node that runs it.
+    pub(crate) fn probes(&self, duration: Duration) -> Vec<(&str, PortProbe)> {
+        let mut probes = Vec::new();
+        for (member, targets) in self.members.iter().zip(&self.targets) {
+            let probe = PortProbe {
+                link: self.link,
+                own: member.address,
+                targets: targets.clone(),
+                duration,
+            };
+            probes.push((member.name.as_str(), probe));
+        }
+        probes
+    }
+}
+
+impl PortProbe {
     /// Does not listen on the database port: a server may be about to start.
     pub(crate) fn run(&self) -> PortReport {
         let deadline = Deadline::after(self.duration);

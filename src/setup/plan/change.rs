@@ -44,6 +44,7 @@ pub(crate) enum Change {
     Link(PathBuf, PathBuf),
     /// Adds a line to /etc/hosts.
     AddHost(IpAddr, String),
+    RemoveHost(String),
     EditFirewall(Edit, Vec<Opening>),
     ImportSelinuxRules(Vec<String>),
     Units(Verb, Vec<String>),
@@ -230,6 +231,7 @@ impl Change {
             Change::AddHost(ip, name) => format!("echo '{ip} {name}' >>/etc/hosts"),
             Change::EditFirewall(edit, openings) => edit_firewall(*edit, openings),
             Change::ImportSelinuxRules(rules) => with_input("semanage import", &rules.join("\n")),
+            Change::RemoveHost(name) => format!("# Delete baton's line for {name} from /etc/hosts."),
             Change::ValidateOptions(_) => "# Let the server check its option files.".to_owned(),
             Change::ReloadCertificate(_) => "# Make the server reload its certificate.".to_owned(),
             Change::SaveReplication(_) => "# Save the replication source and read_only, for a rollback.".to_owned(),

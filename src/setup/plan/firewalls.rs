@@ -6,11 +6,12 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::layout::Layout;
+use super::step::{Action, Phase, Step};
 use crate::cluster::corosync::Member;
 use crate::health::problems::Problem;
-use crate::platform::host_firewall::{Edit, HostFirewall, Opening, Port, Verdict};
+use crate::platform::host_firewall::{self, Edit, HostFirewall, Opening, Port, Verdict};
 use crate::setup::facts::node::NodeFacts;
-use crate::setup::facts::ports::Link;
+use crate::setup::facts::ports::{Link, PortCheck};
 use crate::setup::spec::Mode;
 use crate::sys::meeting;
 
@@ -30,14 +31,22 @@ impl Layout<'_> {
                 needed.extend(ports.map(|port| (IpNet::from(from.address), to.address, port)));
             }
         }
-        for from in self.spec.clients.iter().filter(|_| !self.spec.is_witness(node)) {
+        for from in self.requested_clients().iter().filter(|_| !self.spec.is_witness(node)) {
             let targets = self.client_targets(node, *from).into_iter();
             needed.extend(targets.map(|to| (*from, to, self.database_port())));
         }
-        needed.retain(|(from, to, port)| firewall.verdict(*from, *to, *port) == Verdict::Closed);
-        let mut openings = Vec::from_iter(needed.into_iter().map(|(from, _, port)| firewall.opening(from, port)));
+        let mut openings = Vec::new();
+        for (from, to, port) in needed {
+            openings.extend(firewall.openings(from, to, port));
+        }
         openings.dedup();
         openings
+    }
+
+    /// `--client all` only lifts baton's own restriction.
+    fn requested_clients(&self) -> Vec<IpNet> {
+        let networks = self.spec.clients.iter().copied();
+        networks.filter(|it| it.prefix_len() > 0).collect()
     }
 
     fn database_port(&self) -> Port {
@@ -54,10 +63,11 @@ impl Layout<'_> {
         targets
     }
 
-    /// Who is connected to the primary, and, unless `--client` says otherwise, whom its firewall admits to the database.
+    /// Who is connected to the primary, and `--client` or else whom its firewall admits to the database.
     fn known_clients(&self) -> Vec<IpNet> {
         let mut clients = Vec::from_iter(self.primary.connected_clients.iter().copied().map(IpNet::from));
-        if let (Some(firewall), []) = (&self.primary.host_firewall, &self.spec.clients[..]) {
+        let requested = self.requested_clients();
+        if let (Some(firewall), []) = (&self.primary.host_firewall, &requested[..]) {
             // Those are rules for nodes, which may have been removed since.
             let of_nodes = firewall.sources_for(Port::Tcp(meeting::PORT));
             let sources = firewall.sources_for(self.database_port()).into_iter();
@@ -65,19 +75,41 @@ impl Layout<'_> {
         }
         let own = super::access::node_addresses(self.nodes, &self.spec.vips.ips());
         clients.retain(|it| !it.addr().is_loopback() && !own.iter().any(|ip| IpNet::from(*ip) == *it));
+        clients.extend(requested);
+        clients.sort();
+        clients.dedup();
         // A rule for a network also admits the clients in it.
-        IpNet::aggregate(&clients)
+        let all = clients.clone();
+        clients.retain(|client| !all.iter().any(|other| other != client && other.contains(client)));
+        clients
     }
 
-    fn locks_out(&self, node: &str, firewall: &HostFirewall, client: IpNet) -> bool {
-        let is_requested = self.spec.clients.iter().any(|it| it.contains(&client));
-        self.client_targets(node, client).into_iter().any(|to| {
-            match firewall.verdict(client, to, self.database_port()) {
-                Verdict::Allowed => false,
-                Verdict::Closed => !is_requested,
-                Verdict::Denied => true,
-            }
-        })
+    fn lockout(&self, node: &str, firewall: &HostFirewall, client: IpNet) -> Option<Problem> {
+        let (port, tool) = (self.database_port(), firewall.tool.name());
+        let targets = self.client_targets(node, client).into_iter();
+        let (verdict, to) = targets.map(|to| (firewall.verdict(client, to, port), to)).max()?;
+        let (source, consequence) = (
+            host_firewall::shown(client),
+            format!("so that client would be locked out whenever {node} is the cluster's primary"),
+        );
+        if verdict == Verdict::Denied {
+            let problem = format!("a rule of {tool} denies {port} to {source}, {consequence}. Delete or narrow it:");
+            return Some(Problem::on(
+                node,
+                problem,
+                Some(firewall.tool.list_command().to_owned()),
+            ));
+        }
+        if verdict == Verdict::Allowed || self.requested_clients().contains(&client) {
+            return None;
+        }
+        let mut problem = format!("{tool} does not admit {source} to {port}, {consequence}.");
+        if !matches!(self.spec.mode, Mode::Add { .. }) {
+            problem += " With --client NETWORK, setup admits a network on all nodes.";
+        }
+        let openings = firewall.openings(client, to, port);
+        let fix = Vec::from_iter(openings.iter().map(|it| it.shell_command(Edit::Add))).join(" && ");
+        Some(Problem::on(node, problem + " To admit this one there:", Some(fix)))
     }
 
     /// The firewalls of the database nodes that are new to the cluster.
@@ -88,28 +120,23 @@ impl Layout<'_> {
     }
 
     pub(super) fn locked_out_clients(&self) -> Vec<Problem> {
-        let (clients, port) = (self.known_clients(), self.database_port());
-        let option = match self.spec.mode {
-            Mode::Add { .. } => "Admit it there:",
-            _ => {
-                "Name the application's networks with --client, and setup admits them on all nodes. Or admit it there:"
-            }
-        };
-        let mut problems = Vec::new();
+        let (clients, mut problems) = (self.known_clients(), Vec::new());
         for (NodeFacts { node, .. }, firewall) in self.new_firewalls() {
-            for client in clients.iter().filter(|it| self.locks_out(node, firewall, **it)) {
-                let opening = firewall.opening(*client, port);
-                let problem = format!(
-                    "{} does not admit {} to {port}, so that client of {} would be locked out whenever {node} is the \
-                     cluster's primary. {option}",
-                    firewall.tool.name(),
-                    opening.source(),
-                    self.primary.node
-                );
-                problems.push(Problem::on(node, problem, Some(opening.shell_command(Edit::Add))));
-            }
+            problems.extend(clients.iter().filter_map(|it| self.lockout(node, firewall, *it)));
         }
         problems
+    }
+
+    /// Until the rules exist, they hide any other firewall from the preflight check.
+    pub(super) fn second_port_check(&self) -> Option<Step> {
+        let has_openings = self.nodes.iter().any(|node| !self.openings(&node.node).is_empty());
+        let check = Action::CheckPorts(self.port_checks());
+        has_openings.then(|| Step::new("Test the ports between the nodes", Phase::Preparation, check))
+    }
+
+    pub(crate) fn port_checks(&self) -> Vec<PortCheck> {
+        let check = |link| PortCheck::new(self.spec, link, &self.members, self.server.port);
+        [Link::First, Link::Second].map(check).into()
     }
 
     /// An application that is not connected at the moment cannot be checked.
@@ -122,7 +149,7 @@ impl Layout<'_> {
                 self.database_port()
             )
         };
-        let is_unknown = self.spec.clients.is_empty();
+        let is_unknown = self.requested_clients().is_empty();
         self.new_firewalls().filter(|_| is_unknown).map(warning).collect()
     }
 }
@@ -158,6 +185,21 @@ mod tests {
         assert_eq!(outcome(&spec(2), &nodes), "web1 -> web2");
         nodes[0].connected_clients.push(ip(50));
         assert_refused(&spec(2), &nodes, "web2: ufw does not admit 192.0.2.50 to TCP 3306");
+    }
+
+    #[test]
+    fn neighbouring_clients_stay_apart_and_a_denial_is_named() {
+        let rules = ["10.1.0.4", "10.1.0.5"].map(|ip| format!("allow tcp 3306 0.0.0.0/0 any {ip} in"));
+        let rules = rules.each_ref().map(String::as_str);
+        assert_eq!(outcome(&spec(2), &with_rules(&rules, &rules)), "web1 -> web2");
+        let mut spec = spec(2);
+        spec.clients = vec!["10.1.0.0/24".parse().unwrap()];
+        let denying = with_rules(&rules, &["deny any 3306 0.0.0.0/0 any 10.0.0.0/8 in"]);
+        assert_refused(&spec, &denying, "a rule of ufw denies TCP 3306 to 10.1.0.0/24");
+        spec.clients = vec!["0.0.0.0/0".parse().unwrap()];
+        let nodes = with_rules(&[], &[]);
+        let openings = Layout::new(&spec, &nodes, &[]).unwrap().openings("web2");
+        assert!(openings.iter().all(|it| it.from.addr() == ip(11)));
     }
 
     #[test]

@@ -66,6 +66,10 @@ impl Removal<'_> {
             rules,
         ));
         steps.extend(self.forget(node));
+        let remaining = self.conf.node_ids().into_keys();
+        let hosts = remaining.map(|name| (name, vec![Change::RemoveHost(node.to_owned())]));
+        let title = format!("Remove {node} from /etc/hosts, if baton has added it");
+        steps.extend(Step::on_each(title, Phase::Removal, hosts));
         steps
     }
 

@@ -3,6 +3,7 @@
 use super::change::Change;
 use crate::cluster::shell::Shell;
 use crate::setup::facts::node::NodeFacts;
+use crate::setup::facts::ports::PortCheck;
 
 pub(crate) struct Plan {
     pub(crate) steps: Vec<Step>,
@@ -38,6 +39,7 @@ pub(crate) enum Phase {
 pub(crate) enum Action {
     /// All nodes work concurrently, each on its changes in order.
     Changes(Vec<(String, Vec<Change>)>),
+    CheckPorts(Vec<PortCheck>),
     /// Switches over if the node is the primary, and stops its server.
     Evacuate {
         node: String,
@@ -125,6 +127,7 @@ impl Step {
                     lines.extend(changes.iter().map(|change| change.commands(shell)));
                 }
             }
+            Action::CheckPorts(_) => lines.push("# All nodes connect to each other.".to_owned()),
             Action::Evacuate { node, .. } => lines.push(format!("baton standby {node}")),
             Action::Rebuild {
                 node,

@@ -35,6 +35,7 @@ impl Layout<'_> {
         let mut steps = Vec::from_iter(each("Install packages", Phase::Preparation, self.nodes, |node| {
             self.install(node, files)
         }));
+        steps.extend(self.second_port_check());
         if !is_running {
             let create = Change::CreateAdmin(self.parameters(), files.login.clone());
             steps.push(Step::on(
