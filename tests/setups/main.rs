@@ -25,11 +25,13 @@ mod migration;
 mod monitoring;
 mod nodes;
 mod packages;
+mod rhel;
 mod rollback;
 mod site_loss;
 mod systemd;
 mod typed;
 mod used;
+mod virtual_machines;
 mod web;
 
 use std::process::Command;
@@ -62,6 +64,14 @@ fn max_time(seconds: u64) -> String {
 /// A text without the breaks of its lines.
 fn words(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Runs a command on n1 that must succeed. Returns whether it reports a change.
+#[track_caller]
+fn changes(nodes: &Nodes, command: &str) -> bool {
+    let printed = nodes.run_on_n1(&format!("{command} --json"));
+    let outcome: serde_json::Value = serde_json::from_str(&printed).unwrap();
+    outcome["changed"].as_bool().unwrap()
 }
 
 /// n2 is a replica with a table of its own; a third node is a fresh installation.

@@ -11,15 +11,18 @@ pub enum Flavour {
     Sid,
     MySql80,
     MySql84,
+    /// In RHEL's layout, with MySQL 8.4.
+    Rhel,
 }
 
 impl Flavour {
-    const ALL: [Flavour; 5] = [
+    const ALL: [Flavour; 6] = [
         Flavour::Trixie,
         Flavour::Bookworm,
         Flavour::Sid,
         Flavour::MySql80,
         Flavour::MySql84,
+        Flavour::Rhel,
     ];
 
     pub fn named(name: &str) -> Option<Flavour> {
@@ -34,6 +37,7 @@ impl Flavour {
             Flavour::Sid => "sid",
             Flavour::MySql80 => "mysql-8.0",
             Flavour::MySql84 => "mysql-8.4",
+            Flavour::Rhel => "rhel",
         }
     }
 
@@ -44,13 +48,14 @@ impl Flavour {
             Flavour::Sid => "mysql_9",
             Flavour::MySql80 => "mysql_8_0",
             Flavour::MySql84 => "mysql_8_4",
+            Flavour::Rhel => "rhel",
         }
     }
 
     pub fn family(self) -> Family {
         match self {
             Flavour::Trixie | Flavour::Bookworm => Family::MariaDb,
-            Flavour::Sid | Flavour::MySql80 | Flavour::MySql84 => Family::MySql,
+            Flavour::Sid | Flavour::MySql80 | Flavour::MySql84 | Flavour::Rhel => Family::MySql,
         }
     }
 }
