@@ -4,6 +4,8 @@ use std::path::Path;
 
 use super::{File, files, holds};
 
+const SUMMARY: &str = "docs/SUMMARY.md";
+
 /// The lines outside fenced code blocks.
 fn prose(text: &str) -> impl Iterator<Item = &str> {
     text.split("```").step_by(2).flat_map(str::lines)
@@ -62,12 +64,36 @@ fn mentioned_pages_exist() {
     }));
 }
 
+/// The pages that a file links to, relative to the top of the repository.
+fn linked_pages(file: &File) -> Vec<String> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).canonicalize().unwrap();
+    let mut pages = Vec::new();
+    for link in relative_links(&file.text) {
+        let name = link.split('#').next().unwrap();
+        // `links_and_anchors_resolve` reports a missing file.
+        if name.ends_with(".md")
+            && let Ok(path) = root.join(&file.path).with_file_name(name).canonicalize()
+        {
+            pages.push(path.strip_prefix(&root).unwrap().display().to_string());
+        }
+    }
+    pages
+}
+
+/// The web site has only the listed pages, so a link to any other would be broken there.
 #[test]
-fn the_readme_lists_every_page() {
+fn the_summary_lists_every_page_and_every_link_target() {
     let files = files();
-    let readme = files.iter().find(|file| file.path == "README.md").unwrap();
-    let paths = files.iter().map(|file| &file.path);
-    let pages = paths.filter(|path| path.starts_with("docs/") && path.ends_with(".md"));
-    let unlisted = pages.filter(|page| !relative_links(&readme.text).any(|link| link == *page));
-    holds(unlisted.map(|page| format!("README.md does not link to {page}")));
+    let listed = linked_pages(files.iter().find(|file| file.path == SUMMARY).unwrap());
+    let mut findings = Vec::new();
+    for file in &files {
+        if listed.contains(&file.path) {
+            for page in linked_pages(file).iter().filter(|page| !listed.contains(page)) {
+                findings.push(format!("{} links to {page}, which {SUMMARY} does not list", file.path));
+            }
+        } else if file.path.starts_with("docs/") && file.path.ends_with(".md") && file.path != SUMMARY {
+            findings.push(format!("{SUMMARY} does not list {}", file.path));
+        }
+    }
+    holds(findings.into_iter());
 }
