@@ -1,4 +1,4 @@
-//! The format version of everything that baton stores as JSON. docs/upgrading.md describes the formats.
+//! The format version of everything that baton stores as JSON. docs/architecture.md describes the formats.
 //!
 //! A new field is optional and keeps the version. The version rises only when older builds must refuse the value.
 

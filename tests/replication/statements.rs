@@ -77,7 +77,7 @@ fn disturb(lab: &Lab, statements: &str, node: usize, backlog: Backlog) -> BTreeS
         let _ = support::wait::until("the commit", COMMIT.saturating_sub(began.elapsed()), finished);
         commits.push((id, commit));
     }
-    // These leave no trace after a crash, so they need one monitor: see docs/guarantees.md.
+    // These leave no trace after a crash, so they need one monitor: see docs/proof.md.
     if statements.contains("rpl_semi_sync") || statements.contains("GLOBAL server_id") {
         lab.monitor(N1);
     }

@@ -130,7 +130,7 @@ fn clients_that_come_back_at_once_do_not_hold_up_a_demotion(server: &Server) {
     assert_eq!(server.pid(), pid);
 }
 
-/// See docs/guarantees.md#limits.
+/// See docs/guarantees.md#writes-outside-the-primary.
 fn a_prepared_transaction_may_be_committed_afterwards_on_mysql(server: &Server) {
     server.call().run("promote").expect(0);
     let mut client = server.app();

@@ -105,6 +105,7 @@ fn files() -> Vec<File> {
         "Cargo.toml",
         "Cargo.lock",
         "CHANGELOG.md",
+        "SECURITY.md",
     ] {
         collect(name, &mut found);
     }

@@ -1,5 +1,5 @@
 //! The list of replicas that acknowledge: how its primary keeps it true, and what a replica does to be on it.
-//! `docs/guarantees.md` has the rules in words.
+//! `docs/proof.md` has the rules in words.
 //!
 //! Every transaction that was acknowledged in an epoch is covered by its `baseline`, or at least `required` of its `ackers`
 //! have received it. Every change is ordered so that this never becomes false.

@@ -215,7 +215,7 @@ pub(crate) struct Epoch {
     /// The last epoch before this one whose promotion was not proven; 0 when all were.
     #[serde(default)]
     pub(crate) unproven_before: u64,
-    /// The replicas that may acknowledge, each with its number, see docs/guarantees.md.
+    /// The replicas that may acknowledge, each with its number, see docs/proof.md.
     pub(crate) ackers: BTreeMap<String, u64>,
     /// How many of them received each transaction that was confirmed after the baseline; 0: perhaps only the primary has it.
     pub(crate) required: usize,
