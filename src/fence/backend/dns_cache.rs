@@ -1,5 +1,5 @@
-//! Keeps the addresses of a cloud's API in a file, so that fencing works while DNS is down. A stale address is harmless: the
-//! server's certificate is still verified against the host name.
+//! Keeps the addresses of a cloud's API, or of its proxy, in a file, so that fencing works while DNS is down. A stale address is
+//! harmless: the server's certificate is still verified against the host name.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
@@ -14,24 +14,25 @@ use crate::sys::{files, resolve};
 
 #[derive(Serialize, Deserialize)]
 struct Entry {
-    /// The API's URL, or its `host[:port]`.
+    /// The API's URL, or the `host[:port]` of the API or its proxy.
     url: String,
     addresses: Vec<SocketAddr>,
 }
 
 /// Resolves the server's name and updates the file. If the lookup fails, the server gets the addresses from the file.
 pub(super) fn resolve(server: &Server, file: &Path, deadline: Deadline) {
-    let Some((host, port)) = server.host() else { return };
+    let Some(peer) = server.peer() else { return };
+    let (host, port) = (&peer.host, peer.port);
     if host.parse::<IpAddr>().is_ok() {
         return;
     }
-    let cached = read(file, server.name());
+    let cached = read(file, &peer.name);
     match resolve::addresses(host, port, deadline.within(deadline.remaining() / 2)) {
         Ok(mut addresses) => {
             // Name servers rotate their answers. IPv4 sorts first.
             addresses.sort_unstable();
             if cached.as_ref() != Some(&addresses)
-                && let Err(error) = write(file, server.name(), &addresses)
+                && let Err(error) = write(file, &peer.name, &addresses)
             {
                 journal::warn(&format!(
                     "fencing will fail while DNS is down: {error}; check state_dir"

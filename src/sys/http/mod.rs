@@ -1,25 +1,34 @@
-//! A minimal HTTP client: container engines on a Unix socket, management controllers and clouds over TLS.
+//! The HTTP client: container engines on a Unix socket, BMCs, cloud APIs and webhooks.
 //!
-//! One request per connection, one deadline for the whole exchange (name, connection, handshake, answer), bounded sizes. No
-//! redirects, no proxy, no keep-alive. The caller decides which status means success.
+//! One request per connection, one deadline for the whole exchange (name, connection, handshake, response), bounded sizes, no
+//! redirects. A proxy is used only where the caller asks for it. The caller decides which status means success.
 
-mod answer;
+mod proxy;
+mod response;
 mod stream;
+mod transport;
 
 use std::cell::OnceCell;
-use std::io::{ErrorKind, Read, Write};
-use std::net::SocketAddr;
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, ClientConnection, StreamOwned};
+use ureq::http::{self, Uri};
+use ureq_proto::client::header_raw;
+use url::{Position, Url};
 
-use crate::error::{Error, Result};
+use crate::error::{During, Error, Result};
 use crate::sys::deadline::Deadline;
 use crate::sys::resolve;
 use crate::sys::tls::Trust;
-pub(crate) use answer::Response;
+pub(crate) use proxy::Proxy;
+pub(crate) use response::Response;
+use transport::{Stream, Tls};
+
+const USER_AGENT: &str = concat!("baton/", env!("CARGO_PKG_VERSION"));
+/// Enough for the list of thousands of containers.
+const MAX_BODY: u64 = 16 * 1024 * 1024;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Method {
@@ -61,35 +70,31 @@ impl<'a> Request<'a> {
         }
     }
 
-    fn bytes(&self, host: &str, base: &str) -> Result<Vec<u8>> {
-        let Request { method, target, .. } = self;
-        // A line break in a value would make two headers of one.
-        let clean = |text: &str| !text.contains(char::is_control);
-        let headers = self.headers.iter().all(|(name, value)| clean(name) && clean(value));
-        if !headers || target.contains(|c: char| c.is_control() || c.is_whitespace()) {
-            return Err(Error::State(format!(
-                "a request to {host} was not sent: its path contains a space, or a header contains a line break"
-            )));
-        }
+    /// None if the target or a header contains a character that HTTP does not allow.
+    fn build(&self, scheme: &str, host: &str, base: &str) -> Option<http::Request<&'a [u8]>> {
+        let path = format!("{base}{}", self.target);
+        let uri = Uri::builder().scheme(scheme).authority(host).path_and_query(path);
         let body = self.body.unwrap_or_default();
-        let mut text = format!(
-            "{} {base}{target} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: baton/{}\r\n",
-            method.word(),
-            env!("CARGO_PKG_VERSION")
-        );
-        let lacks = |header: &str| !self.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(header));
-        if lacks("Accept") {
-            text.push_str("Accept: application/json\r\n");
+        let length = body.len().to_string();
+        let mut headers = vec![
+            ("Host", host),
+            ("User-Agent", USER_AGENT),
+            ("Accept", "application/json"),
+            ("Content-Length", &length),
+            ("Connection", "close"),
+        ];
+        if self.body.is_some() {
+            headers.push(("Content-Type", "application/json"));
         }
-        for (name, value) in self.headers {
-            text.push_str(&format!("{name}: {value}\r\n"));
+        headers.retain(|(name, _)| !self.headers.iter().any(|(given, _)| given.eq_ignore_ascii_case(name)));
+        let mut request = http::Request::builder()
+            .method(self.method.word())
+            .uri(uri.build().ok()?);
+        for (name, value) in headers.iter().chain(self.headers) {
+            // Some firmware does not recognize header names in lower case.
+            request = header_raw(request, name, value.as_bytes());
         }
-        if self.body.is_some() && lacks("Content-Type") {
-            text.push_str("Content-Type: application/json\r\n");
-        }
-        text.push_str(&format!("Content-Length: {}\r\nConnection: close\r\n", body.len()));
-        text.push_str("\r\n");
-        Ok([text.as_bytes(), body].concat())
+        request.body(body).ok()
     }
 }
 
@@ -101,41 +106,49 @@ pub(crate) struct Server {
     name: String,
     /// The path of its URL, without a slash at the end.
     base: String,
+    tls: Option<Tls>,
+    proxy: Option<Proxy>,
 }
 
 #[derive(Clone)]
 enum At {
     Unix(PathBuf),
-    Network(Network),
+    Network(Peer),
 }
 
+/// The other end of the TCP connection: a server, or its proxy.
 #[derive(Clone)]
-struct Network {
-    host: String,
-    port: u16,
-    tls: Option<Arc<ClientConfig>>,
+pub(crate) struct Peer {
+    /// `host[:port]`.
+    pub(crate) name: String,
+    pub(crate) host: String,
+    pub(crate) port: u16,
     /// Looked up once: several requests make one order, and each look may take its time.
     addresses: OnceCell<Vec<SocketAddr>>,
 }
 
-impl Network {
-    fn addresses(&self, deadline: Deadline) -> Result<&[SocketAddr]> {
-        if let Some(known) = self.addresses.get() {
-            return Ok(known);
-        }
-        let found = resolve::addresses(&self.host, self.port, deadline)?;
-        Ok(self.addresses.get_or_init(|| found))
+impl Peer {
+    fn of(url: &Url) -> Option<Peer> {
+        let host = url.host_str()?.trim_matches(['[', ']']).to_owned();
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || ".-_:".contains(c);
+        host.chars().all(is_plain).then_some(Peer {
+            name: url[Position::BeforeHost..Position::AfterPort].to_owned(),
+            host,
+            port: url.port_or_known_default()?,
+            addresses: OnceCell::new(),
+        })
     }
-}
 
-/// The parts of a URL that this client understands.
-#[derive(Debug, PartialEq, Eq)]
-struct Url<'a> {
-    secure: bool,
-    host: &'a str,
-    port: u16,
-    authority: &'a str,
-    base: &'a str,
+    fn connect(&self, deadline: Deadline) -> Result<Box<dyn Stream>> {
+        let addresses = match self.addresses.get() {
+            Some(known) => known,
+            None => {
+                let found = resolve::addresses(&self.host, self.port, deadline)?;
+                self.addresses.get_or_init(|| found)
+            }
+        };
+        Ok(Box::new(stream::tcp(&self.name, addresses, deadline)?))
+    }
 }
 
 impl Server {
@@ -145,30 +158,47 @@ impl Server {
             at: At::Unix(path.to_owned()),
             name: path.display().to_string(),
             base: String::new(),
+            tls: None,
+            proxy: None,
         }
     }
 
     /// A service on the network: `https://HOST[:PORT][/PATH]`, or `http://` without TLS.
     ///
     /// # Errors
-    /// [`Error::Parameter`] naming `parameter` when `url` is not valid; any error of [`Trust::config`].
-    pub(crate) fn at(parameter: &str, url: &str, trust: &Trust) -> Result<Server> {
-        let allowed = "must be a URL such as https://api.example:8443/path";
-        let parts = parse(url).ok_or_else(|| Error::parameter(parameter, url, allowed))?;
-        if parts.secure && ServerName::try_from(parts.host).is_err() {
-            return Err(Error::parameter(parameter, url, allowed));
+    /// [`Error::Parameter`] naming `parameter` when `text` is not valid; any error of [`Trust::config`].
+    pub(crate) fn at(parameter: &str, text: &str, trust: &Trust) -> Result<Server> {
+        let invalid = || Error::parameter(parameter, text, "must be a URL such as https://api.example:8443/path");
+        let url = parse(text)
+            .filter(|url| !url.authority().contains('@'))
+            .ok_or_else(invalid)?;
+        let peer = Peer::of(&url).ok_or_else(invalid)?;
+        let mut tls = None;
+        if url.scheme() == "https" {
+            tls = Some(Tls {
+                name: ServerName::try_from(peer.host.clone()).map_err(|_| invalid())?,
+                config: trust.config()?,
+            });
         }
-        let tls = parts.secure.then(|| trust.config()).transpose()?;
         Ok(Server {
-            name: parts.authority.to_owned(),
-            base: parts.base.to_owned(),
-            at: At::Network(Network {
-                host: parts.host.to_owned(),
-                port: parts.port,
-                tls,
-                addresses: OnceCell::new(),
-            }),
+            name: peer.name.clone(),
+            base: url.path().trim_end_matches('/').to_owned(),
+            at: At::Network(peer),
+            tls,
+            proxy: None,
         })
+    }
+
+    /// Sends the requests through a proxy, unless the server is on this machine.
+    pub(crate) fn through(mut self, proxy: Option<&Proxy>) -> Server {
+        if let Some(proxy) = proxy
+            && let Some(peer) = proxy.peer()
+            && !self.is_on_this_machine()
+        {
+            self.at = At::Network(peer);
+            self.proxy = Some(proxy.clone());
+        }
+        self
     }
 
     /// For messages: a path, or `host[:port]`.
@@ -181,155 +211,117 @@ impl Server {
         &self.base
     }
 
-    /// The host and port of a server on the network.
-    pub(crate) fn host(&self) -> Option<(&str, u16)> {
+    pub(crate) fn proxy(&self) -> Option<&Proxy> {
+        self.proxy.as_ref()
+    }
+
+    /// None for a Unix socket.
+    pub(crate) fn peer(&self) -> Option<&Peer> {
         match &self.at {
             At::Unix(_) => None,
-            At::Network(network) => Some((&network.host, network.port)),
+            At::Network(peer) => Some(peer),
         }
     }
 
-    /// Connects to these addresses instead of resolving the host name. Must be called before the first request.
+    /// Connects to these addresses instead of resolving the peer's name. Must be called before the first request.
     pub(crate) fn use_addresses(&self, addresses: Vec<SocketAddr>) {
-        if let At::Network(network) = &self.at {
-            network.addresses.get_or_init(|| addresses);
+        if let Some(peer) = self.peer() {
+            peer.addresses.get_or_init(|| addresses);
         }
     }
 
     /// Whether nobody else can read what is sent to the server: it is reached over TLS, or on this machine.
     pub(crate) fn is_private(&self) -> bool {
-        match &self.at {
-            At::Unix(_) | At::Network(Network { tls: Some(_), .. }) => true,
-            At::Network(Network { host, .. }) => match host.parse::<std::net::IpAddr>() {
-                Ok(ip) => ip.is_loopback(),
-                Err(_) => host == "localhost",
-            },
-        }
+        self.tls.is_some() || self.is_on_this_machine()
     }
 
-    /// Sends one request and returns the whole answer.
+    fn is_on_this_machine(&self) -> bool {
+        self.proxy.is_none() && self.peer().is_none_or(|peer| is_loopback(&peer.host))
+    }
+
+    /// Sends one request and returns the whole response.
     ///
     /// # Errors
     /// [`Error::NoPermission`] and [`Error::Connection`] when the server cannot be reached or is not trusted,
-    /// [`Error::Timeout`] when it does not answer in time, [`Error::Unexpected`] when the answer is cut off, too long, or
-    /// no HTTP.
+    /// [`Error::Timeout`] when it does not respond in time, [`Error::Unexpected`] when the response is cut off, too long, or
+    /// not HTTP.
     pub(crate) fn send(&self, request: &Request<'_>, deadline: Deadline) -> Result<Response> {
-        match &self.at {
-            At::Unix(path) => {
-                let bytes = request.bytes("localhost", &self.base)?;
-                self.exchange(stream::unix(path, deadline)?, &bytes, deadline)
-            }
-            At::Network(network) => {
-                let bytes = request.bytes(&self.name, &self.base)?;
-                let stream = stream::tcp(&self.name, network.addresses(deadline)?, deadline)?;
-                match &network.tls {
-                    None => self.exchange(stream, &bytes, deadline),
-                    Some(config) => {
-                        let stream = self.secured(stream, &network.host, config, deadline)?;
-                        self.exchange(stream, &bytes, deadline)
-                    }
-                }
-            }
-        }
-    }
-
-    /// Returns after the TLS handshake: only then is the other end known to be the server.
-    fn secured(
-        &self,
-        mut stream: impl Read + Write,
-        host: &str,
-        config: &Arc<ClientConfig>,
-        deadline: Deadline,
-    ) -> Result<impl Read + Write> {
-        let failed = |message: String| Error::Connection {
-            address: self.name.clone(),
-            message,
+        let scheme = if self.tls.is_some() { "https" } else { "http" };
+        let host = if self.peer().is_some() { &self.name } else { "localhost" };
+        let request = request.build(scheme, host, &self.base).ok_or_else(|| {
+            Error::State(format!(
+                "a request to {host} was not sent: its path or a header contains an invalid character"
+            ))
+        })?;
+        let stream = match &self.at {
+            At::Unix(path) => Box::new(stream::unix(path, deadline)?),
+            At::Network(peer) if self.proxy.is_some() => peer.connect(deadline).during("cannot reach the proxy")?,
+            At::Network(peer) => peer.connect(deadline)?,
         };
-        let name = ServerName::try_from(host.to_owned()).map_err(|error| failed(error.to_string()))?;
-        let mut tls = ClientConnection::new(Arc::clone(config), name).map_err(|error| failed(error.to_string()))?;
-        while tls.is_handshaking() {
-            tls.complete_io(&mut stream)
-                .map_err(|error| self.broken(&error, deadline))?;
-        }
-        Ok(StreamOwned::new(tls, stream))
+        let agent = transport::agent(stream, self.tls.clone(), self.proxy());
+        agent
+            .run(request)
+            .and_then(read)
+            .map_err(|error| self.failure(error, deadline))
     }
 
-    fn exchange(&self, mut stream: impl Read + Write, request: &[u8], deadline: Deadline) -> Result<Response> {
-        let sent = stream.write_all(request).and_then(|()| stream.flush());
-        sent.map_err(|error| self.broken(&error, deadline))?;
+    fn failure(&self, error: ureq::Error, deadline: Deadline) -> Error {
+        let name = match &self.proxy {
+            Some(proxy) => format!("{} through the proxy {proxy}", self.name),
+            None => self.name.clone(),
+        };
         let unexpected = |got: String| Error::Unexpected {
-            from: self.name.clone(),
+            from: name.clone(),
             got,
         };
-        let mut received = Vec::new();
-        let mut buffer = vec![0; 64 * 1024];
-        loop {
-            let count = match stream.read(&mut buffer) {
-                // Some servers end TLS without a closing message. Whether the answer is complete is checked below.
-                Err(error) if error.kind() == ErrorKind::UnexpectedEof => 0,
-                result => result.map_err(|error| self.broken(&error, deadline))?,
-            };
-            received.extend_from_slice(buffer.get(..count).unwrap_or_default());
-            if received.len() > answer::LONGEST {
-                return Err(unexpected(format!("more than {} bytes", answer::LONGEST)));
-            }
-            match answer::parse(&received, count == 0).map_err(unexpected)? {
-                Some(response) => return Ok(response),
-                None if count == 0 => {
-                    return Err(unexpected(
-                        "the connection was closed before the response was complete".to_owned(),
-                    ));
+        let failed = |message: String| Error::Connection {
+            address: name.clone(),
+            message,
+        };
+        match error {
+            ureq::Error::Io(error) => match error.kind() {
+                ErrorKind::TimedOut => deadline.timeout(format!("a response from {name}")),
+                ErrorKind::UnexpectedEof => {
+                    unexpected("the connection was closed before the response was complete".to_owned())
                 }
-                None if deadline.expired() => return Err(self.late(deadline)),
-                None => {}
-            }
-        }
-    }
-
-    fn late(&self, deadline: Deadline) -> Error {
-        deadline.timeout(format!("a response from {}", self.name))
-    }
-
-    fn broken(&self, error: &std::io::Error, deadline: Deadline) -> Error {
-        if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) {
-            return self.late(deadline);
-        }
-        Error::Connection {
-            address: self.name.clone(),
-            message: error.to_string(),
+                _ => failed(error.to_string()),
+            },
+            ureq::Error::ConnectProxyFailed(reason) => failed(format!(
+                "{reason}: check the proxy's user name and password, and that it allows and can reach this host"
+            )),
+            ureq::Error::BodyExceedsLimit(limit) => unexpected(format!("more than {limit} bytes")),
+            error => unexpected(format!("invalid HTTP ({error})")),
         }
     }
 }
 
-fn parse(url: &str) -> Option<Url<'_>> {
-    let (secure, rest) = match (url.strip_prefix("https://"), url.strip_prefix("http://")) {
-        (Some(rest), _) => (true, rest),
-        (None, Some(rest)) => (false, rest),
-        (None, None) => return None,
-    };
-    let (authority, base) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    let (host, port) = match authority.strip_prefix('[') {
-        Some(rest) => {
-            let (host, port) = rest.split_once(']')?;
-            host.parse::<std::net::Ipv6Addr>().ok()?;
-            (host, port.strip_prefix(':').or(port.is_empty().then_some(""))?)
-        }
-        None => authority.split_once(':').unwrap_or((authority, "")),
-    };
-    let port = match port {
-        "" if secure => 443,
-        "" => 80,
-        text => text.parse().ok()?,
-    };
-    let plain = |c: char| c.is_ascii_alphanumeric() || ".-_:".contains(c);
-    let fine = !host.is_empty() && host.chars().all(plain) && !base.contains(|c: char| "?# \r\n".contains(c));
-    fine.then_some(Url {
-        secure,
-        host,
-        port,
-        authority,
-        base: base.trim_end_matches('/'),
+pub(crate) fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+}
+
+fn read(response: http::Response<ureq::Body>) -> std::result::Result<Response, ureq::Error> {
+    let (head, body) = response.into_parts();
+    let mut headers = Vec::new();
+    for (name, value) in &head.headers {
+        headers.push((
+            name.to_string(),
+            String::from_utf8_lossy(value.as_bytes()).trim().to_owned(),
+        ));
+    }
+    Ok(Response {
+        status: head.status.as_u16(),
+        headers,
+        body: body.into_with_config().limit(MAX_BODY).read_to_vec()?,
     })
+}
+
+/// An HTTP URL without a query. The parser alone would repair white space and missing slashes, as a browser does.
+fn parse(text: &str) -> Option<Url> {
+    let has_scheme = text.starts_with("https://") || text.starts_with("http://");
+    if !has_scheme || text.contains(|c: char| c.is_whitespace() || "?#\\".contains(c)) {
+        return None;
+    }
+    Url::parse(text).ok()
 }
 
 #[cfg(test)]
