@@ -1,12 +1,15 @@
 //! AWS Signature Version 4, for a form that is posted to EC2.
 
 use hmac::{Hmac, Mac};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sha2::{Digest, Sha256};
 
 use super::credentials::Credentials;
 use crate::error::{Error, Result};
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
+/// Everything except the unreserved characters of RFC 3986.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(super) struct Post<'a> {
     pub(super) host: &'a str,
@@ -59,20 +62,9 @@ fn mac(key: &[u8], text: &str) -> Result<sha2::digest::Output<Sha256>> {
     Ok(mac.chain_update(text).finalize().into_bytes())
 }
 
-/// Percent-encodes everything except the unreserved characters of RFC 3986.
 pub(super) fn form(fields: &[(&str, &str)]) -> String {
-    let mut form = String::new();
-    for (name, value) in fields {
-        form += &format!("{}{name}=", if form.is_empty() { "" } else { "&" });
-        for byte in value.bytes() {
-            if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-                form.push(byte.into());
-            } else {
-                form += &format!("%{byte:02X}");
-            }
-        }
-    }
-    form
+    let encode = |(name, value): &(&str, &str)| format!("{name}={}", utf8_percent_encode(value, RESERVED));
+    Vec::from_iter(fields.iter().map(encode)).join("&")
 }
 
 #[cfg(test)]

@@ -75,14 +75,8 @@ impl From<Problem> for Finding {
 
 /// A command as one types it in a shell.
 pub(crate) fn typed(words: &[String]) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:=,@%+".contains(c);
-    let quoted = words.iter().map(|word| match word {
-        word if word.chars().all(is_plain) => word.clone(),
-        word if !word.contains('\'') => format!("'{word}'"),
-        word if !word.contains(['"', '$', '`', '\\', '!']) => format!("\"{word}\""),
-        word => format!("'{}'", word.replace('\'', r"'\''")),
-    });
-    quoted.collect::<Vec<_>>().join(" ")
+    // Quoting fails only for a NUL, which no argument or SQL identifier can contain.
+    shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default()
 }
 
 /// Prints findings of one severity; what is wrong on several nodes in the same way, once.
@@ -119,7 +113,7 @@ mod tests {
             ("--name", "run --name"),
             (r#"<op id="a"/>"#, r#"run '<op id="a"/>'"#),
             ("TO 'replica'@'%'", r#"run "TO 'replica'@'%'""#),
-            ("`it's`", r"run '`it'\''s`'"),
+            ("`it's`", r#"run '`it'"'s"'`'"#),
         ] {
             assert_eq!(shown(word).as_deref(), Some(quoted));
         }

@@ -168,7 +168,7 @@ mod tests {
         let next = at_risk(&[table], "mariadb", "n1").unwrap().trouble.next.unwrap();
         assert_eq!(
             next,
-            r"mariadb --execute 'ALTER TABLE `shop`.`a``; DROP TABLE b'\'' --` ENGINE=InnoDB'"
+            r#"mariadb --execute 'ALTER TABLE `shop`.`a``; DROP TABLE b'"' --"'` ENGINE=InnoDB'"#
         );
     }
 }
