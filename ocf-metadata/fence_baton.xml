@@ -250,6 +250,16 @@ Backend "snmp_pdu": switched outlets of APC (rPDU, rPDU2), Tripp Lite and CyberP
 		<content type="string" />
 		<shortdesc lang="en">Base URL of the API; default: the provider's public endpoint (clouds)</shortdesc>
 	</parameter>
+	<parameter name="api_proxy" unique="0" required="0">
+		<getopt mixed="--api-proxy=[url]" />
+		<content type="string" />
+		<shortdesc lang="en">HTTP proxy for the API, such as http://proxy.example:3128; not used for the metadata service (clouds)</shortdesc>
+	</parameter>
+	<parameter name="api_proxy_file" unique="0" required="0">
+		<getopt mixed="--api-proxy-file=[path]" />
+		<content type="string" />
+		<shortdesc lang="en">File that contains the proxy's URL with a user name and password, mode 0600, owned by root; overrides api_proxy (clouds)</shortdesc>
+	</parameter>
 	<parameter name="metadata_url" unique="0" required="0">
 		<getopt mixed="--metadata-url=[url]" />
 		<content type="string" default="http://169.254.169.254" />

@@ -261,6 +261,24 @@ https://api.example/v2
 <content type="string" />
 </parameter>
 
+<parameter name="api_proxy" required="0" reloadable="1">
+<longdesc lang="en">
+HTTP proxy for the cloud provider's API. It is not used for the metadata service. For a proxy that requires a password,
+use api_proxy_file. Example: http://proxy.example:3128
+</longdesc>
+<shortdesc lang="en">HTTP proxy for the API</shortdesc>
+<content type="string" />
+</parameter>
+
+<parameter name="api_proxy_file" required="0" reloadable="1">
+<longdesc lang="en">
+File that contains the proxy's URL in the form http://USER:PASSWORD@HOST:PORT. It must be owned by root, with mode 0600.
+Overrides api_proxy. Example: /etc/baton/cloud.proxy
+</longdesc>
+<shortdesc lang="en">File with the proxy's URL and password</shortdesc>
+<content type="string" />
+</parameter>
+
 <parameter name="metadata_url" required="0" reloadable="1">
 <longdesc lang="en">
 URL of the cloud provider's instance metadata service. Default: its standard link-local address.

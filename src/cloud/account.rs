@@ -11,6 +11,7 @@ use super::{Access, Answer, Cloud, CloudApi, Failure, Metadata, patiently};
 use crate::error::{During, Error, Result};
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
+use crate::sys::http::Proxy;
 
 /// How an agent reaches its cloud: the parameters that the virtual IP and the fence device have in common.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +20,9 @@ pub(crate) struct Account {
     /// None with an EC2 instance role.
     pub(crate) token: Option<Token>,
     pub(crate) api_url: Option<String>,
+    pub(crate) proxy: Option<Proxy>,
+    /// Where the agents read the proxy's URL; none if it is a parameter.
+    pub(crate) proxy_file: Option<String>,
     pub(crate) metadata_url: Option<String>,
     pub(crate) ca_file: Option<String>,
     /// Only for a fence device.
@@ -54,13 +58,16 @@ impl Token {
 }
 
 impl Account {
-    /// From the parameters of a resource. Reads its token file.
+    /// From the parameters of a resource. Reads the files with its token and its proxy.
     pub(crate) fn of(provider: &str, parameters: &BTreeMap<String, String>) -> Result<Account> {
         let get = |name: &str| parameters.get(name).filter(|value| !value.is_empty()).cloned();
+        let proxy_file = get("api_proxy_file");
         let mut account = Account {
             provider: provider.to_owned(),
             token: None,
             api_url: get("api_url"),
+            proxy: super::proxy(get("api_proxy").as_deref(), proxy_file.as_deref().map(Path::new))?,
+            proxy_file,
             metadata_url: get("metadata_url"),
             ca_file: get("ssl_cacert"),
             region: get("region"),
@@ -74,6 +81,7 @@ impl Account {
 
     /// The inverse of [`Account::of`], without the provider.
     pub(crate) fn parameters(&self) -> Vec<(String, String)> {
+        let public_proxy = self.proxy.as_ref().filter(|_| self.proxy_file.is_none());
         let all = [
             ("token_file", self.token.as_ref().map(|token| token.path.clone())),
             (
@@ -82,6 +90,8 @@ impl Account {
             ),
             ("region", self.region.clone()),
             ("api_url", self.api_url.clone()),
+            ("api_proxy", public_proxy.map(Proxy::to_string)),
+            ("api_proxy_file", self.proxy_file.clone()),
             ("metadata_url", self.metadata_url.clone()),
             ("ssl_cacert", self.ca_file.clone()),
         ];
@@ -100,6 +110,7 @@ impl Account {
             token_file: None,
             token: self.token.as_ref().map(|token| token.text.as_str()),
             url: self.api_url.as_deref(),
+            proxy: self.proxy.clone(),
             authorities: self.ca_file.as_deref().map(Path::new),
             metadata_url: self.metadata_url.as_deref(),
             region: self.region.as_deref(),

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use super::{Action, Answer, Failure, Machine, Power, text, token};
 use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
-use crate::sys::http::{Method, Request, Response, Server};
+use crate::sys::http::{Method, Proxy, Request, Response, Server};
 use crate::sys::tls::Trust;
 
 /// How such an API says things.
@@ -69,6 +69,8 @@ pub(crate) struct Access<'a> {
     /// The token itself, if it is in no file.
     pub(crate) token: Option<&'a str>,
     pub(crate) url: Option<&'a str>,
+    /// For the API only, never for the metadata service.
+    pub(crate) proxy: Option<Proxy>,
     pub(crate) authorities: Option<&'a Path>,
     pub(crate) metadata_url: Option<&'a str>,
     /// Default: this machine's.
@@ -243,7 +245,16 @@ pub(super) fn server(access: &Access<'_>, default_url: &str) -> Result<Server> {
         let allowed = "must begin with https://, because plain HTTP would expose the token";
         return Err(Error::parameter("api_url", url, allowed));
     }
-    Ok(server)
+    Ok(server.through(access.proxy.as_ref()))
+}
+
+/// The proxy that the parameters `api_proxy` and `api_proxy_file` of an agent name. The file has precedence.
+pub(crate) fn proxy(url: Option<&str>, file: Option<&Path>) -> Result<Option<Proxy>> {
+    match (file, url) {
+        (Some(file), _) => Proxy::read("api_proxy_file", file).map(Some),
+        (None, Some(url)) => Proxy::without_login("api_proxy", url, "api_proxy_file").map(Some),
+        (None, None) => Ok(None),
+    }
 }
 
 /// The query for one page of machines. 50 is the largest page at Hetzner.

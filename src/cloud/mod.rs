@@ -18,7 +18,7 @@ use crate::error::{Error, Result};
 use crate::sys::deadline::Deadline;
 use crate::sys::http::Server;
 pub(crate) use account::{Account, Token};
-pub(crate) use client::Access;
+pub(crate) use client::{Access, proxy};
 pub(crate) use metadata::Metadata;
 
 /// One exchange takes no longer, so that one that hangs leaves time for another.

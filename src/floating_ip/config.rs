@@ -199,6 +199,8 @@ fn cloud(ip: IpAddr, params: Params<'_>) -> Result<Option<Settings>> {
         route_tables,
         server_id: params.integer("server_id")?,
         api_url: params.text("api_url").map(str::to_owned),
+        api_proxy: params.text("api_proxy").map(str::to_owned),
+        api_proxy_file: params.text("api_proxy_file").map(PathBuf::from),
         metadata_url: params.text("metadata_url").map(str::to_owned),
         authorities: params.text("ssl_cacert").map(PathBuf::from),
     }))

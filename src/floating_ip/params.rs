@@ -27,6 +27,8 @@ pub(crate) const PARAMS: &[Param] = &[
     Param::new("route_table", Kind::Text, "").restarts(),
     Param::new("server_id", Kind::Integer, ""),
     Param::new("api_url", Kind::Text, ""),
+    Param::new("api_proxy", Kind::Text, ""),
+    Param::new("api_proxy_file", Kind::Path, ""),
     Param::new("metadata_url", Kind::Text, ""),
     Param::new("ssl_cacert", Kind::Path, ""),
     Param::new("arp_sender", Kind::Text, ""),

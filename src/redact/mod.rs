@@ -5,9 +5,9 @@ pub(crate) mod scrub;
 
 pub(crate) const REDACTED: &str = "***";
 
-const PUBLIC: &str = "action api_url auth backend cipher delay hostlist identity_file ip ipaddr ipport lanplus login \
-                      metadata_url method plug port power_wait privlvl quiet redfish_uri region retry_on snmp_version ssl \
-                      ssl_insecure ssl_pin ssl_secure systems_uri username verbose zone";
+const PUBLIC: &str = "action api_proxy api_url auth backend cipher delay hostlist identity_file ip ipaddr ipport lanplus \
+                      login metadata_url method plug port power_wait privlvl quiet redfish_uri region retry_on \
+                      snmp_version ssl ssl_insecure ssl_pin ssl_secure systems_uri username verbose zone";
 /// Endings of options that name a file or a program.
 const PATHS: [&str; 8] = [
     "_file", "_script", "_path", "_socket", "_conf", "cert", "ssl_key", "tlskey",
@@ -90,6 +90,8 @@ mod tests {
             ("password_script", "/bin/echo s3cret", false),
             ("password", "/s3cret", false),
             ("ip", "admin:s3cret@192.0.2.11", false),
+            ("api_proxy", "http://proxy.example:3128", true),
+            ("api_proxy", "http://dba:s3cret@proxy.example:3128", false),
             ("apikey", "s3cret", false),
             ("never_heard_of", "s3cret", false),
         ] {

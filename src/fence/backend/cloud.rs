@@ -45,6 +45,17 @@ pub(super) const BACKEND: Backend = Backend {
             "Base URL of the API; default: the provider's public endpoint (clouds)",
         ),
         FenceOption::new(
+            "api_proxy",
+            Kind::Text("url"),
+            "HTTP proxy for the API, such as http://proxy.example:3128; not used for the metadata service (clouds)",
+        ),
+        FenceOption::new(
+            "api_proxy_file",
+            Kind::Text("path"),
+            "File that contains the proxy's URL with a user name and password, mode 0600, owned by root; overrides \
+             api_proxy (clouds)",
+        ),
+        FenceOption::new(
             "metadata_url",
             Kind::Text("url"),
             "URL of the instance metadata service (clouds)",
@@ -349,6 +360,7 @@ fn let_in(cloud: &dyn Cloud, values: &Values, deadline: Deadline) -> Result<Box<
         token_file: file.as_deref(),
         token: token.as_deref(),
         url: values.text("api_url"),
+        proxy: cloud::proxy(values.text("api_proxy"), values.path("api_proxy_file").as_deref())?,
         authorities: authorities.as_deref(),
         metadata_url: values.text("metadata_url"),
         region: values.text("region"),

@@ -29,6 +29,8 @@ pub(crate) struct Settings {
     pub(crate) route_tables: Vec<String>,
     pub(crate) server_id: Option<u64>,
     pub(crate) api_url: Option<String>,
+    pub(crate) api_proxy: Option<String>,
+    pub(crate) api_proxy_file: Option<PathBuf>,
     pub(crate) metadata_url: Option<String>,
     pub(crate) authorities: Option<PathBuf>,
 }
@@ -64,6 +66,7 @@ impl Provider {
             token_file: settings.token_file.as_deref(),
             token: None,
             url: settings.api_url.as_deref(),
+            proxy: cloud::proxy(settings.api_proxy.as_deref(), settings.api_proxy_file.as_deref())?,
             authorities: settings.authorities.as_deref(),
             metadata_url: settings.metadata_url.as_deref(),
             region: None,

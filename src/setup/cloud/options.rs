@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::PossibleValuesParser;
 use ipnet::IpNet;
 
-use super::spec::{CloudSpec, FENCE_TOKEN_FILE, TOKEN_FILE, provider};
+use super::spec::{CloudSpec, FENCE_TOKEN_FILE, PROXY_FILE, TOKEN_FILE, provider};
 use crate::cloud::{self, Account, AddressPlacement, Cloud, Token};
 use crate::cluster::configuration::Resource;
 use crate::cluster::shell::Shell;
@@ -15,6 +15,9 @@ use crate::error::{During, Error, Result};
 use crate::setup::fence::FenceDevice;
 use crate::setup::spec::ClusterSpec;
 use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE};
+use crate::sys::http::Proxy;
+
+const PROXY_PARAMETERS: [&str; 2] = ["api_proxy", "api_proxy_file"];
 
 #[derive(clap::Args, Default)]
 pub(crate) struct CloudOptions {
@@ -39,6 +42,12 @@ pub(crate) struct CloudOptions {
     /// The URL of the cloud's API, such as a VPC endpoint. Default: the public endpoint
     #[arg(long, value_name = "URL", requires = "provider")]
     api_url: Option<String>,
+    /// Reach the cloud's API through this HTTP proxy, such as http://proxy.example:3128; `none` removes it
+    #[arg(long, value_name = "URL", requires = "provider")]
+    api_proxy: Option<String>,
+    /// A file of mode 0600 with the proxy's URL, for a proxy that requires a password; all nodes get a copy
+    #[arg(long, value_name = "FILE", requires = "provider", conflicts_with = "api_proxy")]
+    api_proxy_file: Option<PathBuf>,
     /// The URL of the cloud's metadata service. Default: its link-local address
     #[arg(long, value_name = "URL", requires = "provider")]
     metadata_url: Option<String>,
@@ -124,7 +133,10 @@ impl CloudOptions {
             check_addresses(account, spec)?;
             let is_kept = |old: &Resource| {
                 let has = |(name, value): &(String, String)| old.parameters.get(name) == Some(value);
-                provider(old) == Some(&account.provider) && account.parameters().iter().all(has)
+                let had_proxy = PROXY_PARAMETERS.iter().any(|name| old.parameters.contains_key(*name));
+                provider(old) == Some(&account.provider)
+                    && account.parameters().iter().all(has)
+                    && had_proxy == account.proxy.is_some()
             };
             cloud.is_address_changed =
                 !spec.vips.primary.current.is_empty() && !current.address.as_ref().is_some_and(is_kept);
@@ -175,8 +187,21 @@ impl CloudOptions {
         if token.is_some() {
             parameters.remove("token_file");
         }
-        let advice = format!("to install the token again, run `baton setup` with --provider {name} --token-file FILE");
+        if self.api_proxy.is_some() || self.api_proxy_file.is_some() {
+            parameters.retain(|name, _| !PROXY_PARAMETERS.contains(&name.as_str()));
+        }
+        let mut advice =
+            format!("to install the token again, run `baton setup` with --provider {name} --token-file FILE");
+        if parameters.contains_key("api_proxy_file") {
+            advice += ", and for the proxy --api-proxy-file FILE";
+        }
         let mut account = Account::of(name, &parameters).during(advice)?;
+        if let Some(file) = &self.api_proxy_file {
+            account.proxy = Some(Proxy::read("--api-proxy-file", file)?);
+            account.proxy_file = Some(PROXY_FILE.to_owned());
+        } else if let Some(url) = self.api_proxy.as_ref().filter(|url| *url != "none") {
+            account.proxy = Some(Proxy::without_login("--api-proxy", url, "--api-proxy-file")?);
+        }
         account.api_url = self.api_url.clone().or(account.api_url);
         account.metadata_url = self.metadata_url.clone().or(account.metadata_url);
         let cloud = account.cloud()?;
@@ -240,5 +265,53 @@ fn require_own_resources(spec: &ClusterSpec) -> Result<()> {
             Shell::of_this_node().change_parameters(id)
         ))),
         None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::configuration::Configuration;
+
+    #[test]
+    fn a_rerun_keeps_replaces_or_removes_the_proxy() {
+        let cib = r#"<cib><configuration><resources><primitive id="db-ip" class="ocf" provider="baton" type="floating-ip">
+            <instance_attributes><nvpair name="api_proxy" value="http://old.example:3128"/></instance_attributes>
+            </primitive></resources></configuration></cib>"#;
+        let old = Configuration::parse(cib, "test").unwrap().resources().remove(0);
+        let directory = tempfile::tempdir().unwrap();
+        let (file, url) = (directory.path().join("proxy"), "http://dba:s3cret@new.example:3128/");
+        support::write(&file, url, 0o600);
+        for (api_proxy, api_proxy_file, parameter, installed) in [
+            (None, None, "api_proxy=http://old.example:3128", None),
+            (
+                Some("new.example:8080"),
+                None,
+                "api_proxy=http://new.example:8080",
+                None,
+            ),
+            (Some("none"), None, "", None),
+            (None, Some(file), "api_proxy_file=/etc/baton/cloud.proxy", Some(url)),
+        ] {
+            let options = CloudOptions {
+                api_proxy: api_proxy.map(str::to_owned),
+                api_proxy_file,
+                ..CloudOptions::default()
+            };
+            let account = options.account(Some((&old, "aws")), None, TOKEN_FILE).unwrap().unwrap();
+            let parameters = account
+                .parameters()
+                .into_iter()
+                .map(|(name, value)| format!("{name}={value}"));
+            assert_eq!(parameters.collect::<String>(), parameter);
+            let spec = CloudSpec {
+                address: Some(account.clone()),
+                fencing: Some(account),
+                ..CloudSpec::default()
+            };
+            let files = Vec::from_iter(spec.tokens().into_iter().map(|token| token.text));
+            assert_eq!(files, Vec::from_iter(installed));
+            assert!(!format!("{spec:?}").contains("s3cret"));
+        }
     }
 }

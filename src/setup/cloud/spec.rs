@@ -11,6 +11,8 @@ use crate::setup::fence::FenceDevice;
 pub(crate) const TOKEN_FILE: &str = "/etc/baton/cloud.token";
 /// Only with `--fence-token-file`.
 pub(crate) const FENCE_TOKEN_FILE: &str = "/etc/baton/cloud-fence.token";
+/// Only with `--api-proxy-file`.
+pub(crate) const PROXY_FILE: &str = "/etc/baton/cloud.proxy";
 
 /// The default is a cluster without a cloud.
 #[derive(Debug, Clone, Default)]
@@ -32,10 +34,16 @@ impl CloudSpec {
     }
 
     /// The files that setup installs on every node. Any other file is the administrator's, and may have more in it.
-    pub(crate) fn tokens(&self) -> Vec<&Token> {
+    pub(crate) fn tokens(&self) -> Vec<Token> {
         let accounts = self.address.iter().chain(&self.fencing);
-        let mut tokens = Vec::from_iter(accounts.filter_map(|account| account.token.as_ref()));
-        tokens.retain(|token| [TOKEN_FILE, FENCE_TOKEN_FILE].contains(&token.path.as_str()));
+        let mut tokens = Vec::from_iter(accounts.clone().filter_map(|account| account.token.clone()));
+        for account in accounts {
+            if let (Some(path), Some(proxy)) = (account.proxy_file.clone(), account.proxy.clone()) {
+                let text = proxy.into();
+                tokens.push(Token { path, text });
+            }
+        }
+        tokens.retain(|token| [TOKEN_FILE, FENCE_TOKEN_FILE, PROXY_FILE].contains(&token.path.as_str()));
         tokens.dedup();
         tokens
     }

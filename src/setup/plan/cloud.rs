@@ -53,7 +53,7 @@ pub(super) fn notes(spec: &ClusterSpec) -> Vec<String> {
             spec.cloud.fenced.join(", ")
         ));
     }
-    let files = Vec::from_iter(spec.cloud.tokens().iter().map(|token| token.path.as_str()));
+    let files = Vec::from_iter(spec.cloud.tokens().into_iter().map(|token| token.path));
     if !files.is_empty() {
         let files = files.join(" and ");
         lines.push(format!(
@@ -62,11 +62,19 @@ pub(super) fn notes(spec: &ClusterSpec) -> Vec<String> {
     }
     match &account.token {
         None => lines.push("Each node uses its instance role.".to_owned()),
-        Some(token) if files.contains(&token.path.as_str()) => {}
+        Some(token) if files.contains(&token.path) => {}
         Some(token) => lines.push(format!(
             "Setup does not copy {}: make sure that every node has it.",
             token.path
         )),
+    }
+    if let Some(proxy) = &account.proxy {
+        lines.push(format!(
+            "Requests to the API go through the proxy {proxy}. A failover needs it, so it must not run on a database node."
+        ));
+    }
+    if let Some(path) = account.proxy_file.as_ref().filter(|path| !files.contains(path)) {
+        lines.push(format!("Setup does not copy {path}: make sure that every node has it."));
     }
     if spec.cloud.address.is_none() {
         return lines;
