@@ -1,16 +1,21 @@
 //! Who gets alerts. The file is the same on every node, and only root can read it, because a webhook's URL is a secret.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
+use super::alert::Alert;
 use super::mail;
 use super::receiver::Receiver;
+use super::webhook::is_in_domain;
 use crate::error::{Error, Result};
 use crate::format::{self, Defect};
 use crate::ocf::params::parse_time;
 use crate::output;
+use crate::sys::http::{self, Proxy};
 use crate::sys::{files, text};
 
 pub(crate) const FILE: &str = "/etc/baton/alerts.json";
@@ -21,6 +26,12 @@ const DEFAULT_DELAY: Duration = Duration::from_secs(30);
 pub(crate) struct AlertConfig {
     pub(crate) receivers: Vec<Receiver>,
     delay_seconds: u64,
+    /// For webhooks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) proxy: Option<Proxy>,
+    /// The domains and networks that are reached without the proxy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    no_proxy: Vec<String>,
 }
 
 /// The options of `baton setup` and `baton alerts set`. The former adds the prefix `alert-` to their names.
@@ -29,12 +40,21 @@ pub(crate) struct AlertOptions {
     /// Send alerts to this address with sendmail; repeatable
     #[arg(long, value_name = "ADDRESS")]
     mail: Vec<String>,
-    /// Post alerts as JSON to this URL, such as an incoming webhook of Slack or Mattermost; repeatable
-    #[arg(long, value_name = "URL")]
+    /// Post alerts to this webhook of Slack, Mattermost, Teams, Google Chat, Discord or your own service; repeatable. The format follows from the host, or is teams, google-chat, discord or json
+    #[arg(long, value_name = "[FORMAT:]URL")]
     webhook: Vec<String>,
     /// Read webhook URLs from a file of mode 0600, one per line; keeps them out of the process list and shell history
     #[arg(long, value_name = "FILE", value_parser = |path: &str| std::path::absolute(path))]
     webhook_file: Option<PathBuf>,
+    /// Reach webhooks through this HTTP proxy, such as http://proxy.example:3128
+    #[arg(long, value_name = "URL")]
+    proxy: Option<String>,
+    /// Read the proxy's URL from a file of mode 0600, for a proxy that requires a password
+    #[arg(long, value_name = "FILE", conflicts_with = "proxy", value_parser = |path: &str| std::path::absolute(path))]
+    proxy_file: Option<PathBuf>,
+    /// Reach webhooks in this domain, or with an IP address in this network, without the proxy; repeatable
+    #[arg(long, value_name = "DOMAIN|NETWORK", value_delimiter = ',', value_parser = parse_no_proxy)]
+    no_proxy: Vec<String>,
     /// Run this program or Pacemaker alert agent for each alert, with JSON on stdin; repeatable
     #[arg(long, value_name = "'PATH [ARGUMENT...]'")]
     program: Vec<String>,
@@ -45,10 +65,19 @@ pub(crate) struct AlertOptions {
 
 impl AlertOptions {
     /// The IDs of these options.
-    pub(crate) const NAMES: [&str; 5] = ["mail", "webhook", "webhook_file", "program", "delay"];
+    pub(crate) const NAMES: [&str; 8] = [
+        "mail",
+        "webhook",
+        "webhook_file",
+        "proxy",
+        "proxy_file",
+        "no_proxy",
+        "program",
+        "delay",
+    ];
 
-    /// None if no option is given.
-    pub(crate) fn config(&self) -> Result<Option<AlertConfig>> {
+    /// None if no option is given. `prefix` is what the names of the options begin with.
+    pub(crate) fn config(&self, prefix: &str) -> Result<Option<AlertConfig>> {
         let mut urls = self.webhook.clone();
         if let Some(path) = &self.webhook_file {
             urls.extend(read_urls(path)?);
@@ -64,6 +93,12 @@ impl AlertOptions {
                 receivers.push(receiver);
             }
         }
+        let proxy = self.proxy(prefix)?;
+        if proxy.is_some() && urls.is_empty() {
+            return Err(Error::State(format!(
+                "a proxy is used only for webhooks: add {prefix}webhook or {prefix}webhook-file"
+            )));
+        }
         match (receivers.is_empty(), self.delay) {
             (true, None) => Ok(None),
             (true, Some(_)) => Err(Error::State(
@@ -72,9 +107,36 @@ impl AlertOptions {
             (false, delay) => Ok(Some(AlertConfig {
                 receivers,
                 delay_seconds: delay.unwrap_or(DEFAULT_DELAY).as_secs(),
+                proxy,
+                no_proxy: self.no_proxy.clone(),
             })),
         }
     }
+
+    fn proxy(&self, prefix: &str) -> Result<Option<Proxy>> {
+        let (url_option, file_option) = (format!("{prefix}proxy"), format!("{prefix}proxy-file"));
+        match (&self.proxy, &self.proxy_file) {
+            (Some(url), _) => Proxy::without_login(&url_option, url, &file_option).map(Some),
+            (None, Some(file)) => Proxy::read(&file_option, file).map(Some),
+            (None, None) if self.no_proxy.is_empty() => Ok(None),
+            (None, None) => Err(Error::State(format!(
+                "{prefix}no-proxy needs {url_option} or {file_option}"
+            ))),
+        }
+    }
+}
+
+/// A network in CIDR notation, or a domain in lower case.
+fn parse_no_proxy(text: &str) -> std::result::Result<String, &'static str> {
+    let text = text.trim();
+    if let Ok(network) = text.parse::<IpNet>().or(text.parse::<IpAddr>().map(IpNet::from)) {
+        return Ok(network.to_string());
+    }
+    let domain = text.trim_start_matches(['*', '.']);
+    if domain.is_empty() || !domain.chars().all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c)) {
+        return Err("expected a domain such as example.com, or a network such as 10.0.0.0/8");
+    }
+    Ok(domain.to_ascii_lowercase())
 }
 
 fn read_urls(path: &Path) -> Result<Vec<String>> {
@@ -111,6 +173,30 @@ impl AlertConfig {
 
     pub(crate) fn delay(&self) -> Duration {
         Duration::from_secs(self.delay_seconds)
+    }
+
+    pub(crate) fn deliver(&self, receiver: &Receiver, alert: &Alert) -> Result<()> {
+        receiver.deliver(alert, self.proxy_for(receiver))
+    }
+
+    /// The receiver and its proxy, without secrets.
+    pub(crate) fn describe(&self, receiver: &Receiver) -> String {
+        match self.proxy_for(receiver) {
+            Some(proxy) => format!("{receiver} through the proxy {proxy}"),
+            None => receiver.to_string(),
+        }
+    }
+
+    fn proxy_for(&self, receiver: &Receiver) -> Option<&Proxy> {
+        let (proxy, webhook) = (self.proxy.as_ref()?, receiver.as_webhook()?);
+        let is_exempt = |entry: &String| match (entry.parse::<IpNet>(), webhook.host().parse::<IpAddr>()) {
+            (Ok(network), Ok(ip)) => network.contains(&ip),
+            _ => is_in_domain(webhook.host(), entry),
+        };
+        if http::is_loopback(webhook.host()) || self.no_proxy.iter().any(is_exempt) {
+            return None;
+        }
+        Some(proxy)
     }
 
     /// Whether this node has the programs that delivery needs.

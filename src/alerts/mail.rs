@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+
 use super::alert::Alert;
 use crate::error::{Error, Result};
 use crate::output::{printable, wrapped};
@@ -9,6 +12,8 @@ use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
 const SENDMAIL: &str = "/usr/sbin/sendmail";
+/// RFC 5322. Mail servers refuse or bounce a message with a longer line.
+const MAX_LINE_BYTES: usize = 998;
 
 /// Splits at commas, except those of a name as in `Doe, Jane <jane@example.com>`. A local user such as `root` is in lower case.
 pub(super) fn split_list(list: &str) -> Vec<String> {
@@ -61,23 +66,46 @@ pub(super) fn send(address: &str, alert: &Alert, deadline: Deadline) -> Result<(
 
 pub(super) fn message(address: &str, alert: &Alert) -> String {
     let subject = printable(&alert.subject()).replace(|c: char| !c.is_ascii(), "?");
-    let mut paragraphs = vec![format!(
-        "To: {address}\nSubject: {subject}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
-         Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit"
-    )];
-    paragraphs.extend(alert.details.iter().map(|text| wrapped("", text)));
+    let mut paragraphs = Vec::from_iter(alert.details.iter().map(|text| wrapped("", text)));
     for (heading, lines) in [("Timeline:", &alert.timeline()), ("Next:", &alert.next)] {
         if !lines.is_empty() {
             let lines = Vec::from_iter(lines.iter().map(|line| printable(line)));
             paragraphs.push(format!("{heading}\n    {}", lines.join("\n    ")));
         }
     }
-    paragraphs.join("\n\n") + "\n"
+    let (mut body, mut encoding) = (paragraphs.join("\n\n") + "\n", "8bit");
+    // A long command cannot be wrapped.
+    if body.lines().any(|line| line.len() > MAX_LINE_BYTES) {
+        let encode = |bytes| BASE64_STANDARD.encode(bytes) + "\n";
+        body = body.replace('\n', "\r\n").as_bytes().chunks(57).map(encode).collect();
+        encoding = "base64";
+    }
+    format!(
+        "To: {address}\nSubject: {subject:.900}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
+         Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: {encoding}\n\n{body}"
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_command_arrives_whole_in_short_lines() {
+        let mut alert = Alert::new(
+            super::super::alert::Event::Problem,
+            "x".repeat(2000),
+            "db",
+            Vec::new(),
+            0,
+        );
+        alert.next.push("ALTER TABLE t ENGINE = InnoDB;".repeat(100));
+        let message = message("dba", &alert);
+        assert!(message.lines().all(|line| line.len() <= MAX_LINE_BYTES));
+        let (_, body) = message.split_once("Encoding: base64\n\n").unwrap();
+        let body = BASE64_STANDARD.decode(body.replace('\n', "")).unwrap();
+        assert_eq!(body, format!("Next:\r\n    {}\r\n", alert.next[0]).as_bytes());
+    }
 
     #[test]
     fn a_comma_separates_receivers_and_not_the_parts_of_a_name() {

@@ -4,12 +4,14 @@
 //! and what is still to be delivered. All nodes share it (`store.rs`), and one of them sends (`sender.rs`).
 
 pub(crate) mod alert;
+mod chat;
 pub(crate) mod config;
 mod detect;
 pub(crate) mod ledger;
 mod mail;
 mod program;
 pub(crate) mod receiver;
+mod retry;
 pub(crate) mod sender;
 pub(crate) mod store;
 #[cfg(test)]

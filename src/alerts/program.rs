@@ -6,6 +6,7 @@ use super::alert::Alert;
 use super::webhook;
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::output::printable;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, script};
@@ -62,7 +63,7 @@ fn agent_variables(alert: &Alert, recipient: Option<&String>) -> [(&'static str,
         ("CRM_alert_rsc", alert.resource.clone()),
         ("CRM_alert_task", alert.event.name().to_owned()),
         ("CRM_alert_interval", "0".to_owned()),
-        ("CRM_alert_desc", alert.title.clone()),
+        ("CRM_alert_desc", printable(&alert.title)),
         ("CRM_alert_status", "0".to_owned()),
         ("CRM_alert_rc", code.to_string()),
         ("CRM_alert_target_rc", "0".to_owned()),

@@ -2,32 +2,28 @@
 
 use std::collections::BTreeMap;
 use std::sync::mpsc;
-use std::time::Duration;
 
+use super::alert::Alert;
 use super::config::AlertConfig;
 use super::detect::Detector;
 use super::ledger::{Ledger, Pending};
 use super::receiver::Receiver;
+use super::retry::{Retry, Round};
 use super::store::Store;
 use crate::error::Result;
 use crate::health::service::Service;
 use crate::health::snapshot::Snapshot;
 use crate::health::summary::Role;
 use crate::output::printable;
-use crate::sys::deadline::Deadline;
 use crate::sys::parallel::at_once;
-
-/// The pause after a failed delivery doubles from the first to the second.
-const FIRST_RETRY: Duration = Duration::from_secs(2);
-const LAST_RETRY: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(crate) struct Sender {
     detector: Detector,
     /// None until the first snapshot, and while no alerts are configured.
     ledger: Option<Ledger>,
-    /// For each failing receiver, by ID: the last pause, and its end.
-    retries: BTreeMap<String, (Duration, Deadline)>,
+    /// For each failing receiver, by ID.
+    retries: BTreeMap<String, Retry>,
 }
 
 impl Sender {
@@ -64,7 +60,7 @@ impl Sender {
         // The other nodes know of an alert before its delivery begins, in case this one is lost meanwhile.
         let is_published = published.is_some_and(|all| all.get(&snapshot.node) == Some(&ledger));
         self.keep(&store, snapshot, &ledger, is_published);
-        if is_sender && self.deliver(&config.receivers, &mut ledger, snapshot.unix_seconds) {
+        if is_sender && self.deliver(&config, &mut ledger, snapshot.unix_seconds) {
             ledger.count_change(snapshot.is_complete);
             self.keep(&store, snapshot, &ledger, false);
         }
@@ -107,38 +103,42 @@ impl Sender {
         }
     }
 
-    /// Each receiver gets its alerts in order, up to the first failure. Returns whether any was delivered.
-    fn deliver(&mut self, receivers: &[Receiver], ledger: &mut Ledger, now: i64) -> bool {
-        let is_due = |receiver: &&Receiver| self.retries.get(&receiver.id()).is_none_or(|(_, end)| end.expired());
-        let has_mail = |receiver: &&Receiver| !ledger.pending_for(&receiver.id()).is_empty();
-        let due = Vec::from_iter(receivers.iter().filter(is_due).filter(has_mail));
-        let results = at_once(&due, |receiver| {
-            let mut delivered = Vec::new();
-            for alert in ledger.pending_for(&receiver.id()) {
-                if let Err(error) = receiver.deliver(&alert.sent_at(now)) {
-                    return (delivered, Some(error));
-                }
-                delivered.push(alert.id.clone());
-            }
-            (delivered, None)
+    /// Returns whether the outbox has changed.
+    fn deliver(&mut self, config: &AlertConfig, ledger: &mut Ledger, now: i64) -> bool {
+        let is_due = |receiver: &&Receiver| {
+            let (pending, retry) = (ledger.pending_for(&receiver.id()), self.retries.get(&receiver.id()));
+            !pending.is_empty() && retry.is_none_or(|retry| retry.is_due(&pending))
+        };
+        let due = Vec::from_iter(config.receivers.iter().filter(is_due));
+        let rounds = at_once(&due, |receiver| {
+            let send = |alert: &Alert| config.deliver(receiver, &alert.sent_at(now));
+            Round::run(
+                &ledger.pending_for(&receiver.id()),
+                self.retries.get(&receiver.id()),
+                send,
+            )
         });
-        let mut has_delivered = false;
-        for (receiver, (delivered, error)) in due.iter().zip(results) {
+        let mut has_changed = false;
+        for (receiver, round) in due.iter().zip(rounds) {
             let id = receiver.id();
-            delivered.iter().for_each(|alert| ledger.mark_delivered(alert, &id));
-            has_delivered |= !delivered.is_empty();
-            let last = self.retries.remove(&id);
-            if let Some(error) = error {
-                let pause = last.map_or(FIRST_RETRY, |(pause, _)| (2 * pause).min(LAST_RETRY));
-                let error = printable(&error.to_string());
-                eprintln!(
-                    "cannot deliver to {receiver}, retrying in {} s: {error}",
-                    pause.as_secs()
-                );
-                self.retries.insert(id, (pause, Deadline::after(pause)));
+            for alert in round.delivered.iter().chain(&round.superseded) {
+                ledger.mark_delivered(&alert.id, &id);
+                has_changed = true;
             }
+            self.retries.remove(&id);
+            let Some(retry) = round.retry else { continue };
+            for (alert, error) in &round.failed {
+                let (title, error) = (printable(&alert.title), printable(&error.to_string()));
+                let pause = retry.pause.as_secs();
+                eprintln!("cannot deliver to {receiver}, retrying in {pause} s: {error} (alert \"{title}\")");
+            }
+            for alert in &round.superseded {
+                let title = printable(&alert.title);
+                eprintln!("giving up on the alert \"{title}\" for {receiver}: it has a later one about that problem");
+            }
+            self.retries.insert(id, retry);
         }
-        has_delivered
+        has_changed
     }
 }
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::alert::{Alert, Event};
-use super::config::AlertConfig;
+use super::config::{AlertConfig, AlertOptions};
 use super::detect::Detector;
 use super::ledger::{Ledger, Pending};
 use super::receiver::Receiver;
@@ -284,15 +284,10 @@ fn receivers_are_read_as_people_type_them_and_shown_without_secrets() {
     ] {
         assert!(Receiver::mail(address).is_err(), "{address}");
     }
-    for (url, origin, target) in [
-        (
-            "https://chat.example/hooks/s3cret/",
-            "https://chat.example",
-            "/hooks/s3cret/",
-        ),
-        ("http://[::1]:81?key=s3cret#x", "http://[::1]:81", "/?key=s3cret"),
+    for (url, origin) in [
+        ("https://chat.example/hooks/s3cret/", "https://chat.example"),
+        ("http://[::1]:81?key=s3cret#x", "http://[::1]:81"),
     ] {
-        assert_eq!(webhook::split(url).unwrap(), (origin, target.to_owned()));
         assert_eq!(
             format!("{:?}", Receiver::webhook(url).unwrap()),
             format!("webhook {origin}/...")
@@ -321,4 +316,71 @@ fn the_alerts_and_snapshots_of_08f3bee_open_whole() {
         let snapshot: Snapshot = opens_whole(&format!("08f3bee-{mode}/snapshot"));
         assert_eq!(snapshot.status.state, Health::Degraded);
     }
+}
+
+fn configured(options: &str) -> Result<AlertConfig, String> {
+    let command = <AlertOptions as clap::Args>::augment_args(clap::Command::new("set").no_binary_name(true));
+    let matches = command
+        .try_get_matches_from(options.split(' '))
+        .map_err(|error| error.to_string())?;
+    let options = <AlertOptions as clap::FromArgMatches>::from_arg_matches(&matches).unwrap();
+    options
+        .config("--")
+        .map(Option::unwrap)
+        .map_err(|error| error.to_string())
+}
+
+#[test]
+fn only_webhooks_outside_the_exempt_domains_and_networks_use_the_proxy() {
+    for (host, is_proxied) in [
+        ("chat.example", true),
+        ("intern.example", false),
+        ("chat.Intern.example:8065", false),
+        ("notintern.example", true),
+        ("10.1.2.3", false),
+        ("192.0.2.1", true),
+        ("[2001:db8::1]", false),
+        ("localhost", false),
+    ] {
+        let options = "--proxy proxy.example:3128 --no-proxy .INTERN.example,10.0.0.0/8 --no-proxy 2001:db8::1";
+        let config = configured(&format!("{options} --webhook https://{host}/x")).unwrap();
+        let shown = config.describe(&config.receivers[0]);
+        assert_eq!(
+            shown.ends_with("through the proxy http://proxy.example:3128"),
+            is_proxied,
+            "{shown}"
+        );
+    }
+    for (options, advice) in [
+        ("--mail dba --proxy proxy.example:3128", "add --webhook"),
+        ("--webhook https://a.example --no-proxy a.example", "needs --proxy"),
+        (
+            "--webhook https://a.example --proxy b.example --no-proxy *",
+            "expected a domain",
+        ),
+        (
+            "--webhook https://a.example --proxy dba:s3cret@b.example",
+            "use --proxy-file",
+        ),
+    ] {
+        let error = configured(options).unwrap_err();
+        assert!(error.contains(advice) && !error.contains("s3cret"), "{error}");
+    }
+}
+
+/// Earlier releases ignore unknown fields and the fragment of a URL, but not an unknown kind of receiver.
+#[test]
+fn a_format_and_a_proxy_are_stored_as_earlier_releases_can_read_them() {
+    let config = configured("--webhook teams:https://a.example/x --proxy b.example:3128").unwrap();
+    let expected = serde_json::json!({
+        "format": 2,
+        "receivers": [{ "webhook": "https://a.example/x#format=teams" }],
+        "delay_seconds": 30,
+        "proxy": "http://b.example:3128/",
+    });
+    assert_eq!(
+        serde_json::from_str::<serde_json::Value>(&config.text()).unwrap(),
+        expected
+    );
+    assert_eq!(crate::format::value::<AlertConfig>(config.text()).unwrap(), config);
 }

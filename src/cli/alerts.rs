@@ -71,7 +71,7 @@ pub(super) fn run(
                     "no receiver is given: add --mail, --webhook or --program, as in `{EXAMPLE}`"
                 ))
             };
-            let config = options.config()?.ok_or_else(missing)?;
+            let config = options.config("--")?.ok_or_else(missing)?;
             setup::set_alerts(&mut context()?, &config, consent.yes)
         }
         Some(Command::Off { consent }) => setup::remove_alerts(&mut context()?, consent.yes),
@@ -109,11 +109,17 @@ fn test(context: &ClusterContext, config: &AlertConfig) -> Health {
         )],
         ..Alert::new(Event::Test, title, &context.resource.id, context.nodes(), now)
     };
-    let results = at_once(&config.receivers, |receiver| receiver.deliver(&alert));
+    let results = at_once(&config.receivers, |receiver| config.deliver(receiver, &alert));
     for (receiver, result) in config.receivers.iter().zip(&results) {
         match result {
-            Ok(()) => output::say_wrapped("sent    ", &receiver.to_string()),
+            Ok(()) => output::say_wrapped("sent    ", &config.describe(receiver)),
             Err(error) => output::say_wrapped("FAILED  ", &format!("{receiver}: {error}")),
+        }
+        if result.is_ok() && receiver.is_workflow() {
+            output::say_wrapped(
+                "        ",
+                "A workflow accepts an alert before it runs. If no message appears in Teams, see its run history.",
+            );
         }
     }
     output::say("Any node may have to send alerts, so run this test on each.");
@@ -139,7 +145,7 @@ fn report(context: &ClusterContext) -> Result<Report> {
     let store = Store::new(&context.resource.id, &context.own_name);
     let (ledger, published) = (store.load(), store.published()?);
     for receiver in &config.receivers {
-        report.receivers.push(receiver.to_string());
+        report.receivers.push(config.describe(receiver));
         if let Some(oldest) = ledger.pending_for(&receiver.id()).first() {
             let text = format!(
                 "{receiver} has not received \"{}\" yet. For the reason, run on {}:",

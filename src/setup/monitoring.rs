@@ -64,7 +64,7 @@ impl MonitoringOptions {
     pub(super) fn monitoring(&self) -> Result<Monitoring> {
         Ok(Monitoring {
             serve: self.serve,
-            alerts: self.alerts.config()?,
+            alerts: self.alerts.config("--alert-")?,
         })
     }
 }
@@ -113,13 +113,13 @@ pub(crate) fn set_alerts(context: &mut ClusterContext, config: &AlertConfig, yes
         "A problem is reported once it has lasted {} s.",
         config.delay().as_secs()
     )];
-    let previous = AlertConfig::load()
-        .ok()
-        .flatten()
-        .into_iter()
-        .flat_map(|it| it.receivers);
-    for receiver in previous.filter(|receiver| !config.receivers.contains(receiver)) {
-        notes.push(format!("The {receiver} no longer gets alerts."));
+    if let Ok(Some(previous)) = AlertConfig::load() {
+        for receiver in previous.receivers.iter().filter(|it| !config.receivers.contains(it)) {
+            notes.push(format!("The {receiver} no longer gets alerts."));
+        }
+        if let (Some(proxy), None) = (&previous.proxy, &config.proxy) {
+            notes.push(format!("The proxy {proxy} is no longer used for alerts."));
+        }
     }
     confirm_and_run(
         context,

@@ -49,7 +49,7 @@ pub(crate) fn alerts_step(config: &AlertConfig, nodes: impl Iterator<Item = Stri
         Phase::Completion,
         nodes.map(|node| (node, changes.clone())),
     )?;
-    let remarks = config.receivers.iter().map(ToString::to_string).collect();
+    let remarks = config.receivers.iter().map(|it| config.describe(it)).collect();
     Some(Step { remarks, ..step })
 }
 

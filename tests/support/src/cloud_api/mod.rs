@@ -217,7 +217,8 @@ impl Fake {
         self.listen(listener, Some(wire::certificate()), speak)
     }
 
-    fn listen(&self, listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>, speak: Speak) -> String {
+    /// The same with any certificate, or none.
+    pub fn listen(&self, listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>, speak: Speak) -> String {
         let scheme = if tls.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://{}", listener.local_addr().unwrap());
         let world = Arc::clone(&self.world);
