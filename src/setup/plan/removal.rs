@@ -12,7 +12,7 @@ use crate::cluster::corosync::{self, CorosyncConf};
 use crate::mysql::admin::provision::{Installed, Packaging};
 use crate::platform::firewall::{self, Firewall};
 use crate::platform::systemd::Verb;
-use crate::setup::cloud::spec::{FENCE_TOKEN_FILE, TOKEN_FILE};
+use crate::setup::cloud::spec::{FENCE_TOKEN_FILE, PROXY_FILE, TOKEN_FILE};
 use crate::setup::facts::node::NodeFacts;
 use crate::setup::spec::{ADMIN_PASSWORD_FILE, CA_KEY_FILE, PASSWORD_FILE, SERVE_FILE};
 
@@ -195,6 +195,7 @@ fn leave() -> Vec<Change> {
             CA_KEY_FILE,
             TOKEN_FILE,
             FENCE_TOKEN_FILE,
+            PROXY_FILE,
             alerts::config::FILE,
             SERVE_FILE,
             corosync::BOOT_DELAY_FILE,
