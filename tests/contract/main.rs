@@ -9,6 +9,7 @@
 mod cluster;
 mod dispatch;
 mod dns_cache;
+mod man_pages;
 mod parameters;
 mod released;
 mod words;

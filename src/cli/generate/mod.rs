@@ -1,4 +1,7 @@
-//! `baton generate DIRECTORY`, for `make install`: the manual and completions, made from the descriptions of the commands.
+//! `baton generate DIRECTORY`, for `make install`: the manual and completions, made from the descriptions of the commands and
+//! the metadata of the agents.
+
+mod agent_page;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -9,6 +12,8 @@ use clap_mangen::Man;
 
 use super::Arguments;
 use crate::fence;
+use crate::floating_ip;
+use crate::mysql;
 
 /// Where shells look for completions, and `man` for the manual, below /usr/share.
 const COMPLETIONS: [(Shell, &str); 3] = [
@@ -16,7 +21,9 @@ const COMPLETIONS: [(Shell, &str); 3] = [
     (Shell::Fish, "fish/vendor_completions.d"),
     (Shell::Zsh, "zsh/vendor-completions"),
 ];
-const MANUAL: &str = "man/man8";
+const COMMAND_PAGES: &str = "man/man8";
+const AGENT_PAGES: &str = "man/man7";
+const SOURCE: &str = concat!("baton ", env!("CARGO_PKG_VERSION"));
 
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     let [share] = arguments else {
@@ -24,13 +31,19 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
         return ExitCode::FAILURE;
     };
     let share = Path::new(share);
-    match write_completions(share).and_then(|()| write_manual(&share.join(MANUAL))) {
+    match write_all(share) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("baton generate: cannot write to {}: {error}", share.display());
             ExitCode::FAILURE
         }
     }
+}
+
+fn write_all(share: &Path) -> std::io::Result<()> {
+    write_completions(share)?;
+    write_manual(&share.join(COMMAND_PAGES))?;
+    write_agent_pages(&share.join(AGENT_PAGES))
 }
 
 fn write_completions(share: &Path) -> std::io::Result<()> {
@@ -51,8 +64,16 @@ fn write_manual(place: &Path) -> std::io::Result<()> {
     let commands = commands.flat_map(|command| std::iter::once(command).chain(command.get_subcommands()));
     for command in [&baton, &fencing].into_iter().chain(commands) {
         let page = Man::new(command.clone()).section("8");
-        page.source(concat!("baton ", env!("CARGO_PKG_VERSION")))
-            .generate_to(place)?;
+        page.source(SOURCE).generate_to(place)?;
+    }
+    Ok(())
+}
+
+fn write_agent_pages(place: &Path) -> std::io::Result<()> {
+    std::fs::create_dir_all(place)?;
+    for agent in [&mysql::AGENT, &mysql::dual_primary::AGENT, &floating_ip::AGENT] {
+        let page = agent_page::render(agent.name, agent.metadata, SOURCE).map_err(std::io::Error::other)?;
+        std::fs::write(place.join(format!("ocf_baton_{}.7", agent.name)), page)?;
     }
     Ok(())
 }
