@@ -1,5 +1,6 @@
 //! Reaches a node by SSH: as root, or as the user who ran `sudo baton`, with sudo on the other side.
 
+use std::env::consts::ARCH;
 use std::io::IsTerminal;
 use std::time::Duration;
 
@@ -33,7 +34,14 @@ pub(super) struct Login {
     host: String,
     /// The local user who runs ssh; none for root.
     sudo_user: Option<Account>,
-    binary: &'static str,
+    binary: Binary,
+}
+
+/// What requests run on the node.
+enum Binary {
+    At(&'static str),
+    /// This binary cannot run there. Has the node's architecture.
+    WrongArchitecture(String),
 }
 
 impl Login {
@@ -41,7 +49,7 @@ impl Login {
         let login = |sudo_user| Login {
             host: host.to_owned(),
             sudo_user,
-            binary: "baton",
+            binary: Binary::At("baton"),
         };
         let Err(as_root) = login(None).output(&["true"]) else {
             return Ok(login(None));
@@ -60,7 +68,16 @@ impl Login {
         Err(Error::State(message))
     }
 
+    /// A node of another architecture gets no copy, and every request to it fails. That is not an error here, where it would be
+    /// reported as a failed login.
     pub(super) fn use_own_binary(&mut self) -> Result<()> {
+        // The login scripts may print lines of their own first.
+        let uname = self.output(&["uname", "-m"])?;
+        let architecture = uname.lines().last().unwrap_or_default();
+        if architecture != ARCH {
+            self.binary = Binary::WrongArchitecture(architecture.to_owned());
+            return Ok(());
+        }
         let sums = self.output(&[
             "sh",
             "-c",
@@ -68,8 +85,9 @@ impl Login {
         ])?;
         let digest = install::own_digest()?;
         let is_at = |path: &str| sums.lines().any(|line| line == format!("{digest}  {path}"));
-        self.binary = if is_at(INSTALLED) { INSTALLED } else { UPLOADED };
-        if !is_at(self.binary) {
+        let path = if is_at(INSTALLED) { INSTALLED } else { UPLOADED };
+        self.binary = Binary::At(path);
+        if !is_at(path) {
             let upload = self.command(&[], &["sh", "-c", UPLOAD])?;
             upload.feed(&mut install::open(install::RUNNING)?, Deadline::after(UPLOAD_LIMIT))?;
         }
@@ -77,7 +95,16 @@ impl Login {
     }
 
     pub(super) fn send(&self, request: &Request) -> Result<Reply> {
-        let mut words = vec![self.binary];
+        let mut words = match &self.binary {
+            Binary::At(path) => vec![*path],
+            Binary::WrongArchitecture(architecture) => {
+                return Err(Error::State(format!(
+                    "its architecture is {architecture}, but this baton binary is for {ARCH} and cannot run there. \
+                     All nodes must have the same architecture: replace {} with a machine where `uname -m` prints {ARCH}",
+                    self.host
+                )));
+            }
+        };
         words.extend(request.arguments.iter().map(String::as_str));
         let terminal: &[&str] = match request.streams {
             Streams::Terminal if std::io::stdin().is_terminal() => &["-t"],

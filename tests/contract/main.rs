@@ -6,6 +6,7 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
+mod architecture;
 mod cluster;
 mod dispatch;
 mod dns_cache;

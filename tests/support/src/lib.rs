@@ -32,6 +32,7 @@ pub use wait::eventually;
 
 /// The checkout.
 pub const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+const ARM64_BINARY: &str = "BATON_ARM64_BINARY";
 
 /// One call of the binary.
 #[derive(Clone)]
@@ -51,9 +52,19 @@ fn build_directory() -> PathBuf {
     std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
 }
 
-/// The baton binary that was built together with the running test.
+/// The baton binary that was built together with the running test, or the one that `tests/arm64` names.
 pub fn binary() -> PathBuf {
-    build_directory().join("baton")
+    std::env::var_os(ARM64_BINARY).map_or_else(|| build_directory().join("baton"), PathBuf::from)
+}
+
+/// The program that runs an arm64 binary. It is called explicitly, so the kernel needs no binfmt handler.
+fn emulator() -> Option<PathBuf> {
+    std::env::var_os(ARM64_BINARY).map(|_| program("qemu-aarch64-static", "qemu-user-static"))
+}
+
+/// The architecture of [`binary`], as `uname -m` names it.
+pub fn architecture() -> &'static str {
+    emulator().map_or(std::env::consts::ARCH, |_| "aarch64")
 }
 
 /// Where tests keep files from one run to the next.
@@ -141,14 +152,14 @@ impl Call {
     }
 
     /// Runs where `/var/lib/baton` and `/run/baton` are directories of its own: several nodes on one machine. So are
-    /// those of `/etc/resolv.conf`, `/etc/hosts`, `/etc/nsswitch.conf` and the system's authorities that `own` has.
+    /// those of `/etc/resolv.conf`, `/etc/hosts`, `/etc/nsswitch.conf`, `/usr/bin/ssh` and the system's authorities that `own` has.
     pub fn on_machine(mut self, own: &Path) -> Call {
         for directory in ["/var/lib/baton", "/run/baton"] {
             std::fs::create_dir_all(directory).unwrap();
             std::fs::create_dir_all(own.join(directory.trim_start_matches('/'))).unwrap();
         }
         let script = "set -e; own=$1; shift; for at in /var/lib/baton /run/baton /etc/resolv.conf /etc/hosts \
-            /etc/nsswitch.conf /etc/ssl/certs /proc/sys/kernel/random/boot_id; \
+            /etc/nsswitch.conf /etc/ssl/certs /proc/sys/kernel/random/boot_id /usr/bin/ssh; \
             do [ ! -e $own$at ] || mount --bind $own$at $at; done; exec \"$@\"";
         let base_name = Path::new(&self.arg0).file_name().unwrap().to_str().unwrap();
         let mut called = own.join(base_name);
@@ -156,7 +167,9 @@ impl Call {
             called = link(own, base_name);
         }
         self.prefix = ["--mount", "sh", "-c", script, "sh"].map(OsString::from).to_vec();
-        self.prefix.extend([own.into(), called.into()]);
+        self.prefix.push(own.into());
+        self.prefix.extend(emulator().map(OsString::from));
+        self.prefix.push(called.into());
         self.program = program("unshare", "util-linux");
         self.arg0 = "unshare".into();
         self
@@ -206,8 +219,13 @@ impl Call {
 
     fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
+        command.arg0(&self.arg0);
+        // A prefix has the emulator in it.
+        if let Some(emulator) = emulator().filter(|_| self.prefix.is_empty()) {
+            command = Command::new(emulator);
+            command.arg("-0").arg(&self.arg0).arg(&self.program);
+        }
         command
-            .arg0(&self.arg0)
             .args(&self.prefix)
             .args(&self.arguments)
             .env_clear()
