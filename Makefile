@@ -1,7 +1,9 @@
 # Each target is one or two commands; `make help` lists them.
-TARGET  := x86_64-unknown-linux-gnu
+TARGET  := $(shell uname -m)-unknown-linux-gnu
 BINARY  := $(or $(CARGO_TARGET_DIR),target)/$(TARGET)/release/baton
-BUILD   := cargo build --release
+BUILD   := cargo build --release --target $(TARGET)
+# Writes the man pages and completions. A cross-build names a baton binary that runs here.
+GENERATOR = $(BINARY)
 DESTDIR ?=
 PREFIX  ?= /usr
 OCF_DIR ?= $(PREFIX)/lib/ocf/resource.d/baton
@@ -15,7 +17,7 @@ NOTICES := $(dir $(BINARY))THIRD-PARTY-NOTICES
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
-.PHONY: help build check reference audit test demo bench bench-availability soak install stage packages release-check test-machines clean $(BINARY)
+.PHONY: help build check reference audit msrv test demo bench bench-availability soak install stage packages release release-check test-machines clean $(BINARY)
 
 help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -23,6 +25,7 @@ help: ## show this help
 build: $(BINARY) ## build the static binary in target/
 
 $(BINARY):
+	tests/setup build
 	$(BUILD)
 
 $(NOTICES): $(BINARY) Cargo.lock packaging/notices
@@ -38,6 +41,10 @@ reference: ## regenerate the command, parameter and JSON references in docs/
 audit: ## check the licences, duplicates and sources of dependencies (deny.toml); installs cargo-deny if missing
 	tests/setup check
 	cargo deny check bans licenses sources
+
+MSRV = $(shell sed -nE 's/^rust-version = "(.*)"/\1.0/p' Cargo.toml | cut -d . -f 1-3)
+msrv: ## check that baton compiles with the rust-version of Cargo.toml; installs that toolchain if missing
+	toolchain=$$(tests/setup rust $(MSRV)) && PATH=$$toolchain:$$PATH cargo check --locked --target-dir target/msrv
 
 test: ## run the test suite, including tests on real clusters; installs missing tools
 	tests/run test
@@ -101,7 +108,7 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	$(call link,$(AGENTS)/dual-primary)
 	$(call link,$(AGENTS)/floating-ip)
 	$(call link,$(SBIN)/fence_baton)
-	$(BINARY) generate $(SHARE)
+	$(GENERATOR) generate $(SHARE)
 	$(call put,644,packaging/*.service packaging/*.timer,$(UNITS))
 	$(call put,644,packaging/haproxy.cfg packaging/prometheus-rules.yml,$(SHARE)/baton)
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
@@ -118,6 +125,9 @@ stage: ## run `make install` into stage/, for the lab
 packages: stage ## build a .deb and an .rpm in target/packages; installs missing tools
 	tests/setup packages
 	packaging/build
+
+release: ## build the packages, static binaries and checksums for x86-64 and arm64 in target/dist; installs missing tools
+	packaging/release
 
 clean:
 	cargo clean

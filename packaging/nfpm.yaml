@@ -2,7 +2,7 @@
 name: baton
 version: ${VERSION}
 version_schema: none
-arch: amd64
+arch: ${ARCH}
 section: database
 maintainer: baton maintainers <maintainers@baton.invalid>
 license: Apache-2.0
@@ -17,8 +17,8 @@ contents:
     dst: /
     type: tree
     expand: true
-  - {src: packaging/copyright, dst: /usr/share/doc/baton/copyright, packager: deb}
-  - {src: packaging/lintian, dst: /usr/share/lintian/overrides/baton, packager: deb}
+  - {src: packaging/copyright, dst: /usr/share/doc/baton/copyright, packager: deb, file_info: {mode: 0644}}
+  - {src: packaging/lintian, dst: /usr/share/lintian/overrides/baton, packager: deb, file_info: {mode: 0644}}
   - {src: packaging/placeholder.conf, dst: /usr/share/baton/placeholder.conf, file_info: {mode: 0644}}
   - {src: packaging/pacemaker.conf, dst: /usr/lib/systemd/system/pacemaker.service.d/baton.conf, file_info: {mode: 0644}}
   - {src: packaging/needrestart.conf, dst: /etc/needrestart/conf.d/baton.conf, type: config, packager: deb, file_info: {mode: 0644}}

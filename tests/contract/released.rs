@@ -2,7 +2,7 @@
 
 use support::{agent, binary, called, scratch, write};
 
-use crate::Idle;
+use crate::{AGENTS, Idle};
 
 const FENCE: &str = "fence_baton";
 
@@ -26,6 +26,17 @@ fn every_released_name_is_still_accepted() {
         );
     }
     assert!(missing.is_empty(), "released names are gone: {missing:#?}");
+}
+
+#[test]
+fn the_agents_have_the_version_of_the_binary() {
+    let version = env!("CARGO_PKG_VERSION");
+    for name in AGENTS {
+        assert!(
+            metadata(name).contains(&format!("<resource-agent name=\"{name}\" version=\"{version}\"")),
+            "set version=\"{version}\" in ocf-metadata/{name}.xml"
+        );
+    }
 }
 
 /// Other tests prove that the metadata agrees with what the agents implement.
