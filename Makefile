@@ -14,10 +14,11 @@ UNITS   := $(DESTDIR)$(PREFIX)/lib/systemd/system
 DOC     := $(SHARE)/doc/baton
 STAGE   := stage
 NOTICES := $(dir $(BINARY))THIRD-PARTY-NOTICES
+MANUAL  := mdbook=$$(tests/setup mdbook) && PATH=$$mdbook:$$PATH packaging/manual
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
-.PHONY: help build check reference audit msrv test demo bench bench-availability soak install stage packages release release-check test-machines clean $(BINARY)
+.PHONY: help build check reference manual audit msrv test demo bench bench-availability soak install stage packages release release-check test-machines clean $(BINARY)
 
 help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -36,6 +37,9 @@ check: ## quick checks without a cluster: format, lints, licences, unit and cont
 
 reference: ## regenerate the command, parameter and JSON references in docs/
 	UPDATE=1 cargo test --bins cli::reference
+
+manual: ## build the manual as a searchable site in target/manual; installs mdbook if missing
+	$(MANUAL) target/manual
 
 # Advisories need a database from the network: cargo deny check advisories
 audit: ## check the licences, duplicates and sources of dependencies (deny.toml); installs cargo-deny if missing
@@ -114,9 +118,10 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
 	$(call put,755,packaging/hooks/*,$(SHARE)/baton/hooks)
 	$(call put,644,packaging/web/*,$(SHARE)/baton/web)
-	$(call put,644,README.md CHANGELOG.md LICENSE $(NOTICES) $(RUST_NOTICES),$(DOC))
+	$(call put,644,README.md CHANGELOG.md SECURITY.md LICENSE $(NOTICES) $(RUST_NOTICES),$(DOC))
 	$(call put,644,docs/*.md docs/*.svg docs/*.png,$(DOC)/docs)
 	$(call put,644,crm-examples/*,$(DOC)/crm-examples)
+	$(MANUAL) $(DOC)/html
 
 stage: ## run `make install` into stage/, for the lab
 	rm -rf $(STAGE)
