@@ -114,7 +114,7 @@ install: $(BINARY) $(NOTICES) ## install the binary, its links, metadata, man pa
 	$(call link,$(SBIN)/fence_baton)
 	$(GENERATOR) generate $(SHARE)
 	$(call put,644,packaging/*.service packaging/*.timer,$(UNITS))
-	$(call put,644,packaging/haproxy.cfg packaging/prometheus-rules.yml,$(SHARE)/baton)
+	$(call put,644,packaging/haproxy.cfg packaging/playbook.yml packaging/prometheus-rules.yml,$(SHARE)/baton)
 	$(call put,644,ocf-metadata/*.xml,$(SHARE)/baton/ocf-metadata)
 	$(call put,755,packaging/hooks/*,$(SHARE)/baton/hooks)
 	$(call put,644,packaging/web/*,$(SHARE)/baton/web)

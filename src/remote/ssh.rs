@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::request::{Reply, Request, Streams};
 use crate::error::{Error, Result};
 use crate::ocf::env::Env;
+use crate::platform::distribution::Distribution;
 use crate::platform::install::{self, INSTALLED};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
@@ -159,7 +160,10 @@ pub(crate) fn hint(host: &str, error: &str) -> String {
         return format!("ping {host}     # it is down, has another address, or is behind a firewall");
     }
     if error.contains("Connection refused") {
-        return format!("apt-get install openssh-server     # on {host}");
+        return format!(
+            "{}     # on {host}",
+            Distribution::of_this_node().install_command("openssh-server")
+        );
     }
     if error.contains("Host key verification failed") {
         return format!("ssh {host} true     # as the user named above, to accept its host key");

@@ -3,6 +3,7 @@
 //! The plan is one list of typed steps. The confirmation, the dry run, the execution and the rollback all read that list. Every
 //! step can be repeated, so the same command resumes after an interruption.
 
+mod adoption;
 mod apply;
 mod build;
 mod cloud;

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use ipnet::IpNet;
 
+use super::adoption::{adoptable_resource, kept_parameters};
 use super::cloud::options::CloudOptions;
 use super::cloud::spec::CloudSpec;
 use super::connectivity::Connectivity;
@@ -16,8 +17,7 @@ use super::names::Names;
 use super::spec::{ClusterSpec, Mode, Monitoring, Sbd};
 use super::timing::Timing;
 use super::vips::Vips;
-use crate::cluster::configuration::{Configuration, Resource};
-use crate::cluster::crm::Pairs;
+use crate::cluster::configuration::Resource;
 use crate::cluster::shell::Shell;
 use crate::cluster::topology::Topology;
 use crate::context::{ClusterContext, PATIENT};
@@ -25,8 +25,6 @@ use crate::error::{Error, Result};
 use crate::ocf::env::is_true;
 use crate::output::Consent;
 use crate::platform::{firewall, sbd};
-
-const ADOPTABLE_AGENTS: [&str; 2] = ["ocf:heartbeat:mysql", "ocf:heartbeat:mariadb"];
 
 #[derive(clap::Args)]
 pub(crate) struct SetupOptions {
@@ -360,42 +358,4 @@ pub(super) fn own_members() -> Result<BTreeMap<String, usize>> {
         return Err(Error::State(message.to_owned()));
     }
     Ok(ids)
-}
-
-fn adoptable_resource(configuration: &Configuration) -> Result<Resource> {
-    let mut found = configuration.resources();
-    found.retain(|resource| {
-        ADOPTABLE_AGENTS.contains(&resource.agent.as_str()) && resource.topology() == Topology::SinglePrimary
-    });
-    if let [only] = &found[..] {
-        let mut all = configuration.resources().into_iter();
-        if let Some(other) = all.find(|it| it.top == only.top && it.id != only.id) {
-            return Err(Error::State(format!(
-                "--adopt replaces the clone {}, which also contains {}: move that resource out of it first",
-                only.top, other.id
-            )));
-        }
-        return Ok(only.clone());
-    }
-    let (agents, count) = (ADOPTABLE_AGENTS.join(" or "), found.len());
-    Err(Error::State(format!(
-        "--adopt needs exactly one promotable clone of {agents}, but this cluster has {count}. For a plain clone, see \
-         docs/migration.md"
-    )))
-}
-
-fn kept_parameters(context: &ClusterContext) -> Pairs {
-    let (parameters, mut kept) = (&context.resource.parameters, Vec::new());
-    if let Some(value) = parameters.get("additional_parameters") {
-        kept.push(("additional_parameters".to_owned(), value.clone()));
-    }
-    let reader = parameters.get("reader_attribute").map_or("readable", String::as_str);
-    let constraints = context.configuration.constraints().iter();
-    if constraints
-        .flat_map(|constraint| constraint.all("expression"))
-        .any(|rule| rule.text("attribute") == reader)
-    {
-        kept.push(("reader_attribute".to_owned(), reader.to_owned()));
-    }
-    kept
 }

@@ -45,8 +45,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::ImportSelinuxRules(rules) => selinux::import(rules),
         Change::RemoveFile(path) => files::remove(path).and_then(|()| reload(path)),
         Change::Units(verb, units) => verb.apply(units),
-        Change::DisableObserver if systemd::is_active(systemd::SERVE) => Verb::Disable.apply(&[systemd::OBSERVER]),
-        Change::DisableObserver => turn_off(systemd::OBSERVER),
+        Change::DisableObserver => disable_observer(),
         Change::Sync => run(&Command::new("sync")),
         Change::RemoveStaticVip(vip, path) => interfaces::release(*vip, path),
         Change::AddVip(vip) => add_vip(*vip),
@@ -166,6 +165,13 @@ fn archive_cib() -> Result<()> {
     }
     let archive = format!("{CIB_DIRECTORY}-{}", clock::unix_millis() / 1000);
     std::fs::rename(CIB_DIRECTORY, archive).map_err(|error| Error::file("cannot rename", CIB_DIRECTORY, error))
+}
+
+fn disable_observer() -> Result<()> {
+    if systemd::is_active(systemd::SERVE) {
+        return Verb::Disable.apply(&[systemd::OBSERVER]);
+    }
+    turn_off(systemd::OBSERVER)
 }
 
 /// An earlier release does not have these units.
