@@ -29,6 +29,7 @@ mod rhel;
 mod rollback;
 mod site_loss;
 mod systemd;
+mod tutorial;
 mod typed;
 mod used;
 mod virtual_machines;

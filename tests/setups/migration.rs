@@ -17,7 +17,7 @@ pub(super) fn scripts<const N: usize>(nodes: &Nodes, page: &str, heading: &str) 
             if line.starts_with("baton setup") && !line.contains("--without-drill") {
                 script += " --without-drill";
             }
-            if line.starts_with("baton setup") || line.starts_with("baton switchover") {
+            if (line.starts_with("baton setup") || line.starts_with("baton switchover")) && !line.contains("--yes") {
                 script += " --yes";
             }
         }
