@@ -267,6 +267,13 @@ fn beginning(snapshot: &Snapshot, topic: &Topic, problems: &[&Problem]) -> Alert
         if !problem.rows.is_empty() {
             alert.details.push(shortened(&problem.rows.join("\n")));
         }
+        // While Pacemaker is fencing, the problem has no command yet, and no second alert follows if that fails.
+        if let (Code::NodeLost, Some(node), None) = (problem.code, &problem.node, &problem.next) {
+            alert.details.push(format!(
+                "If `baton status` shows that the fencing has failed, make sure that {node} is powered off, and only then \
+                 run: baton confirm-off {node}"
+            ));
+        }
         let commands = problem.next.iter().flat_map(|next| next.lines());
         alert.next.extend(commands.map(str::to_owned));
     }
