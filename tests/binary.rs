@@ -91,6 +91,7 @@ fn the_licences_of_linked_code_are_installed() {
     let manifest = std::fs::read_to_string(format!("{SOURCE}/Cargo.toml")).unwrap();
     let direct = manifest.lines().skip_while(|line| *line != "[dependencies]").skip(1);
     let direct = direct.take_while(|line| !line.starts_with('['));
+    let direct = direct.filter(|line| !line.starts_with('#'));
     let direct: Vec<&str> = direct.filter_map(|line| Some(line.split_once([' ', '.'])?.0)).collect();
     assert!(direct.contains(&"mysql"), "{direct:?}");
     for name in direct {
