@@ -78,7 +78,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
         Expect(Prints(
             Replica,
             "baton verify Shop --json",
-            &[both("{\"error\":\"no application database"), both("exit status 3")],
+            &[both("\"error\":\"no application database"), both("exit status 3")],
         )),
         Sql(Primary, both("DROP DATABASE shop")),
         Expect(CaughtUp(Replica)),
