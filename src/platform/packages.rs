@@ -146,7 +146,7 @@ impl Packages {
         names.into_iter().flatten().map(str::to_owned).collect()
     }
 
-    /// mariadb-backup for a node that has MariaDB, as the package manager is told it.
+    /// The backup package for a node that has MariaDB, as an argument for the package manager.
     pub(crate) fn missing_backup(&self) -> Option<String> {
         let (backup, version) = self.installed_mariadb()?;
         if self.has(backup) {
