@@ -207,8 +207,8 @@ timeouts, such as 90s and 20s.
 
 digitalocean: IPv4 traffic arrives at the droplet's anchor IP, so nothing is configured on the node. An IPv6 address is
 added to the interface lo. Routes for outgoing connections from the address are left to the administrator. Recurring
-monitors query the metadata service; only those with check level 10 query the API. The token needs the scopes
-reserved_ip:read, reserved_ip:update, droplet:read and actions:read.
+monitors query the metadata service; only those with check level 10 query the API. The manual in
+/usr/share/doc/baton/docs lists the scopes that the token needs.
 
 hetzner: the address is added to nic, or by default to the interface of the default route. The metadata service does not
 report where an address is routed, and only a monitor with check level 10 queries the API. Configure such a monitor in

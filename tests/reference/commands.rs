@@ -11,6 +11,11 @@ Run all commands except `baton serve` as root. `baton COMMAND --help` and `man b
 See also the [exit codes](json.md#exit-codes).
 ";
 
+/// An option that so many commands have, with the same description, is described once.
+const COMMON: usize = 5;
+
+type Row = [String; 2];
+
 pub(super) fn page() -> String {
     let mut baton = Arguments::command();
     baton.build();
@@ -18,19 +23,37 @@ pub(super) fn page() -> String {
     let index_row = |command: &&Command| [format!("[{0}](#baton-{0})", command.get_name()), about(command)];
     let index: Vec<_> = commands.iter().map(index_row).collect();
 
+    let mut all = Vec::new();
+    for command in commands {
+        all.push((command, command.get_name().to_owned()));
+        for inner in command.get_subcommands() {
+            all.push((inner, format!("{} {}", command.get_name(), inner.get_name())));
+        }
+    }
+    let common = common_options(all.iter().flat_map(|(command, _)| own_arguments(command)).collect());
+
     let mut page = format!("{INTRODUCTION}{}", table(["Command", "Purpose"], &index));
     page += "\n## Global options\n";
-    page += &arguments(&baton, |_| true);
-    for command in commands {
-        page += &section(command, command.get_name());
-        for inner in command.get_subcommands() {
-            page += &section(inner, &format!("{} {}", command.get_name(), inner.get_name()));
-        }
+    page += &argument_table(&arguments(&baton, |_| true));
+    page += "\n## Common options\n";
+    page += &argument_table(&common);
+    for (command, name) in all {
+        page += &section(command, &name, &common);
     }
     page
 }
 
-fn section(command: &Command, name: &str) -> String {
+fn common_options(rows: Vec<Row>) -> Vec<Row> {
+    let mut common = Vec::new();
+    for row in &rows {
+        if rows.iter().filter(|other| *other == row).count() >= COMMON && !common.contains(row) {
+            common.push(row.clone());
+        }
+    }
+    common
+}
+
+fn section(command: &Command, name: &str, common: &[Row]) -> String {
     let usage = command.clone().render_usage().to_string();
     let mut text = format!("\n## baton {name}\n\n{}.\n", about(command));
     let aliases = code_list(command.get_visible_aliases());
@@ -38,21 +61,34 @@ fn section(command: &Command, name: &str) -> String {
         text += &format!("\nAlias: {aliases}\n");
     }
     text += &format!("\n```text\n{}\n```\n", usage.trim_start_matches("Usage: "));
-    text + &arguments(command, |arg| !arg.is_global_set() && arg.get_id() != "help")
+    let (shared, own): (Vec<Row>, Vec<Row>) = own_arguments(command).into_iter().partition(|row| common.contains(row));
+    text += &argument_table(&own);
+    if !shared.is_empty() {
+        let names: Vec<String> = shared.into_iter().map(|[name, _]| name).collect();
+        text += &format!("\n[Common options](#common-options): {}\n", names.join(", "));
+    }
+    text
 }
 
 fn about(command: &Command) -> String {
     command.get_about().unwrap().to_string()
 }
 
-/// The table of the visible arguments that `include` accepts; empty if there are none.
-fn arguments(command: &Command, include: impl Fn(&Arg) -> bool) -> String {
+fn own_arguments(command: &Command) -> Vec<Row> {
+    arguments(command, |arg| !arg.is_global_set() && arg.get_id() != "help")
+}
+
+/// The visible arguments that `include` accepts.
+fn arguments(command: &Command, include: impl Fn(&Arg) -> bool) -> Vec<Row> {
     let visible = command.get_arguments().filter(|arg| !arg.is_hide_set() && include(arg));
-    let rows: Vec<_> = visible.map(|arg| [spellings(arg), description(arg)]).collect();
+    visible.map(|arg| [spellings(arg), description(arg)]).collect()
+}
+
+fn argument_table(rows: &[Row]) -> String {
     if rows.is_empty() {
         return String::new();
     }
-    table(["Argument", "Description"], &rows)
+    table(["Argument", "Description"], rows)
 }
 
 fn spellings(arg: &Arg) -> String {

@@ -10,6 +10,7 @@ use crate::cli::alerts;
 use crate::cli::doctor::Diagnosis;
 use crate::cli::explain::Explanation;
 use crate::health::Health;
+use crate::health::problems::Problem;
 use crate::health::summary::Summary;
 use crate::mysql::dual_primary::incidents::Incident;
 use crate::mysql::history::Promotion;
@@ -31,6 +32,7 @@ pub(super) fn page() -> String {
     [
         INTRODUCTION.to_owned(),
         exit_codes(),
+        problems(),
         section::<crate::cli::outcome::Outcome>(
             "setup and the other commands that change something",
             "One object. The text for people goes to stderr. See [Automation](automation.md).",
@@ -77,6 +79,18 @@ fn exit_codes() -> String {
     table(["Code", "Name", "Meaning"], &rows)
 }
 
+fn problems() -> String {
+    let table = table(["Field", "Type", "Meaning"], &fields("", &schema::<Problem>()));
+    format!("\n## Problems\n\nProblems, notices, findings and advice have these fields.\n{table}")
+}
+
+/// Whether this is an object with all fields of a problem, and perhaps more.
+fn is_problem(object: &Value) -> bool {
+    let problem = schema::<Problem>();
+    let mut properties = problem["properties"].as_object().unwrap().iter();
+    properties.all(|(name, field)| object["properties"][name] == *field)
+}
+
 fn section<T: JsonSchema>(command: &str, shape: &str) -> String {
     let table = table(["Field", "Type", "Meaning"], &fields("", &schema::<T>()));
     format!("\n## baton {command}\n\n{shape}\n{table}")
@@ -88,6 +102,10 @@ fn fields(path: &str, schema: &Value) -> Vec<[String; 3]> {
         return fields(&format!("{path}[]"), items);
     }
     let mut properties: Vec<_> = schema["properties"].as_object().into_iter().flatten().collect();
+    if !path.is_empty() && is_problem(schema) {
+        let problem = self::schema::<Problem>();
+        properties.retain(|(name, _)| problem["properties"].get(name).is_none());
+    }
     // Properties are sorted by name, whereas `required` has the order of declaration.
     let required = elements(&schema["required"]);
     properties.sort_by_key(|(name, _)| required.iter().position(|other| other == *name).unwrap_or(usize::MAX));
@@ -124,6 +142,9 @@ fn type_name(schema: &Value) -> String {
         let names = elements(&schema[key]).iter().map(type_name);
         names.collect::<Vec<_>>().join(separator)
     };
+    if is_problem(schema) {
+        return "[problem](#problems)".to_owned();
+    }
     if let Some(value) = schema.get("const") {
         return format!("`{value}`");
     }

@@ -2,14 +2,17 @@
 
 use roxmltree::{Document, Node, ParsingOptions};
 
-use super::{code_list, table};
+use super::{code_list, one_line, table};
 
 const INTRODUCTION: &str = "# Parameter reference
 
 The parameters of the [database agent](#ocfbatonmysql), the [virtual IP agent](#ocfbatonfloating-ip) and the
 [fence agent](#fence_baton). To set one, see [maintenance](maintenance.md#change-a-resource-parameter).
 `ocf:baton:dual-primary` has [a subset](dual-primary.md#setup) of the database agent's parameters.
+A duration is written as 500ms, 5s or 2min; a plain number means seconds.
 ";
+/// The metadata repeats this for each duration, because Pacemaker's tools show one parameter at a time.
+const DURATION: &str = " A duration such as 500ms, 5s or 2min; a plain number means seconds.";
 const AGENTS: [(&str, &str); 3] = [
     ("ocf:baton:mysql", include_str!("../../ocf-metadata/mysql.xml")),
     (
@@ -35,9 +38,25 @@ fn section(name: &str, xml: &str) -> String {
         .filter(|node| node.has_tag_name("parameter"))
         .collect();
     let parameters = all.iter().filter(|parameter| alias_target(**parameter).is_none());
-    let rows: Vec<_> = parameters.map(|parameter| row(*parameter, &all)).collect();
+    let rows = merged(parameters.map(|parameter| row(*parameter, &all)));
     let table = table(["Name", "Type", "Default", "Description"], &rows);
     format!("\n## {name}\n\n{}\n{table}", text(agent, "longdesc").unwrap())
+}
+
+/// Neighbors with the same description share a row. Those are ignored or rejected, so their types and defaults do not matter.
+fn merged(rows: impl Iterator<Item = [String; 4]>) -> Vec<[String; 4]> {
+    let mut merged: Vec<[String; 4]> = Vec::new();
+    for row in rows {
+        match merged.last_mut() {
+            Some([names, kind, default, description]) if *description == row[3] => {
+                *names += &format!("<br>{}", row[0]);
+                kind.clear();
+                default.clear();
+            }
+            _ => merged.push(row),
+        }
+    }
+    merged
 }
 
 /// The name of the parameter that this one is an alias of. Only fence metadata has an attribute for that.
@@ -53,7 +72,7 @@ fn row(parameter: Node<'_, '_>, all: &[Node<'_, '_>]) -> [String; 4] {
     let name = parameter.attribute("name");
     let content = child(parameter, "content").unwrap();
     let choices = code_list(content.children().filter_map(|option| option.attribute("value")));
-    let kind = match content.attribute("type").unwrap() {
+    let mut kind = match content.attribute("type").unwrap() {
         "select" => choices,
         other => other.to_owned(),
     };
@@ -63,16 +82,21 @@ fn row(parameter: Node<'_, '_>, all: &[Node<'_, '_>]) -> [String; 4] {
     };
 
     let description = text(parameter, "longdesc").or(text(parameter, "shortdesc")).unwrap();
-    let mut description = format!("{}.", description.trim_end_matches('.'));
+    let mut description = format!("{}.", one_line(description).trim_end_matches('.'));
+    if description.contains(DURATION) {
+        description = description.replace(DURATION, "");
+        "duration".clone_into(&mut kind);
+    }
+    let mut spellings = code_list(name);
     if let Some(flags) = child(parameter, "getopt").and_then(|getopt| getopt.attribute("mixed")) {
-        description += &format!(" Command line: `{flags}`.");
+        spellings += &format!("<br>`{flags}`");
     }
     let aliases = all.iter().filter(|other| alias_target(**other) == name);
     let aliases = code_list(aliases.filter_map(|alias| alias.attribute("name")));
     if !aliases.is_empty() {
         description += &format!(" Alias: {aliases}.");
     }
-    [code_list(name), kind, default, description]
+    [spellings, kind, default, description]
 }
 
 fn child<'a, 'input>(parent: Node<'a, 'input>, tag: &str) -> Option<Node<'a, 'input>> {
