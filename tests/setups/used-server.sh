@@ -72,7 +72,7 @@ if [[ $client == mysql ]]; then
 else
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends mariadb-plugin-cracklib-password-check >/dev/null
     # It has no dictionary here, but a node without its package would not know this option.
-    printf '[mysqld]\ncracklib_password_check = OFF\n' >/etc/mysql/mariadb.conf.d/policy.cnf
+    printf '[mysqld]\ncracklib_password_check = OFF\nloose_simple_password_check_other_characters = 0\n' >/etc/mysql/mariadb.conf.d/policy.cnf
     mariadb --execute "INSTALL SONAME 'simple_password_check'"
     systemctl restart mariadb
 fi

@@ -73,7 +73,18 @@ fn back_up_and_add_a_node(used: &Used) {
     nodes.stop_client();
     systemd::check_launch_failure(nodes);
     systemd::check_oom_kill(nodes, client);
-    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
+    nodes.run_on_n1("baton backup setup /var/backups/baton");
+    // MariaDB's default policy would reject this password when the binary log is replayed.
+    let password = if client == "mariadb" {
+        "NoSymbols1"
+    } else {
+        "With-symbol-1"
+    };
+    nodes.run_on_n1(&format!(
+        "{client} --execute \"CREATE USER later IDENTIFIED BY '{password}'; CREATE TABLE blog.later (id SERIAL)\""
+    ));
+    nodes.until("n1", "baton restore --list blog.later | grep 'CREATE TABLE'");
+    nodes.run_on_n1("baton backup verify");
 
     let (device, link) = (nodes.fence_device(&["n3"]), nodes.second_link());
     nodes.run_on_n1(&format!("baton add n3 --fence '{device}' --second-link {link} --yes"));

@@ -33,10 +33,14 @@ const OPTIONS: [&str; 5] = [
     "--innodb-flush-log-at-trx-commit=0",
 ];
 /// Without symbolic links, a replayed `DATA DIRECTORY` clause cannot reach the live server's files. MySQL refuses such a clause.
-const MARIADB: [&str; 3] = [
+/// The password policy is off, because its default settings may reject passwords that the live server has accepted.
+const MARIADB: [&str; 6] = [
     "--skip-slave-start",
     "--skip-symbolic-links",
     "--strict-password-validation=OFF",
+    "--loose-simple-password-check=OFF",
+    "--loose-cracklib-password-check=OFF",
+    "--loose-password-reuse-check=OFF",
 ];
 const MYSQL: [&str; 4] = [
     "--skip-replica-start",
