@@ -258,7 +258,7 @@ fn last_move(marks: &[Mark]) -> (Option<&str>, &[Mark]) {
 }
 
 /// Where writes stopped. Pacemaker may announce a demotion and then abandon it, as it does after a parameter change: another
-/// announcement follows, or nothing does.
+/// announcement follows, or the loss of the node, or nothing.
 fn first_interruption(marks: &[Mark], former: Option<&str>) -> Option<usize> {
     let phase = |mark: &Mark| Phase::of(mark, former);
     (0..marks.len()).find(|index| match phase(&marks[*index]) {
@@ -270,7 +270,7 @@ fn first_interruption(marks: &[Mark], former: Option<&str>) -> Option<usize> {
             let is_followed = later
                 .peek()
                 .is_none_or(|next| next.at - marks[*index].at <= LONGEST_DEMOTION);
-            is_followed && !later.any(|mark| phase(mark) == Some(Phase::Demoting))
+            is_followed && !later.any(|mark| matches!(phase(mark), Some(Phase::Demoting | Phase::NodeLost)))
         }
         other => other.is_some_and(Phase::stops_writes),
     })

@@ -89,6 +89,12 @@ fn an_earlier_move_or_an_abandoned_request_is_not_the_beginning() {
 }
 
 #[test]
+fn an_abandoned_demotion_is_not_the_beginning_of_a_node_loss() {
+    let promotion = promotion_in(&[(0, DEMOTING), (60, LOST_NODE), (61, REPORTED), (62, PROMOTED)], true);
+    assert_eq!(promotion.downtime(), Some(NODE_TIMEOUT + Duration::from_secs(2)));
+}
+
+#[test]
 fn a_switchover_is_timed_from_the_demotion() {
     let promotion = promotion_in(&[(0, REQUESTED), (5, DEMOTING), (6, REPORTED), (7, PROMOTED)], true);
     assert_eq!(promotion.planned_pause(), Some(Duration::from_secs(2)));
