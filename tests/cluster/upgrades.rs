@@ -58,6 +58,8 @@ impl Release {
 /// The latest release, whose clusters its own `baton setup` builds, with alerts and HTTP.
 pub(crate) const LATEST: &str = "08f3bee";
 const ALERT_PROGRAM: &str = "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
+/// The step of docs/upgrading.md before the upgrade of two primaries.
+const NO_THROTTLING: &str = "crm_attribute --name load-threshold --update 10000%";
 const INSTALL_PACKAGE: &str = "cat >/root/baton.deb && dpkg --force-confnew --install /root/baton.deb";
 
 pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
@@ -76,6 +78,9 @@ pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
     let mut fixture = Fixture::set_up_with(screen, lab, "--serve=node --alert-program /root/alert --alert-delay 1s")?;
     for node in lab.nodes() {
         lab.feed(node, PROVIDE_BUILDS, &new)?;
+    }
+    if lab.is_dual_primary() {
+        lab.shell(Node::FIRST, NO_THROTTLING)?;
     }
     fixture.check(scenarios::named("upgrade-pair")?)?;
     turn_on_self_healing(screen, lab)

@@ -26,6 +26,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     found.extend(operations(context));
     found.extend(threshold);
     found.extend(self_healing(context));
+    found.extend(throttling(context));
     found
 }
 
@@ -42,6 +43,17 @@ fn self_healing(context: &ClusterContext) -> Option<Finding> {
     let set = ["--set-parameter", SELF_HEAL, "--parameter-value", "true"];
     let fix = [&["crm_resource", "--resource", &resource.id][..], &set].concat();
     Some(Finding::degraded(Code::NoSelfHealing, text).fix(&fix))
+}
+
+/// The start of the virtual IP waits for the backlog, which may wait until the failed peer is stopped. Both must run at once.
+fn throttling(context: &ClusterContext) -> Option<Finding> {
+    if context.topology() != Topology::DualPrimary || context.configuration.option("load-threshold").is_some() {
+        return None;
+    }
+    let text = "load-threshold is not set, so Pacemaker runs one action at a time while a node is busy. After a crash, writes \
+                may then stop for half the start timeout of the virtual IP";
+    let fix = ["crm_attribute", "--name", "load-threshold", "--update", "10000%"];
+    Some(Finding::degraded(Code::CloneSettings, text).fix(&fix))
 }
 
 fn clone(context: &ClusterContext) -> Vec<Finding> {

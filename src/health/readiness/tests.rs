@@ -260,6 +260,15 @@ fn every_mistake_in_the_configuration_is_found_alone_and_has_its_cure() {
 }
 
 #[test]
+fn two_primaries_need_a_pacemaker_that_does_not_throttle() {
+    let is_told = |cib: &str| format!("{:?}", examine(cib, THREE, proven())).contains("--name load-threshold --update");
+    let pair = HEALTHY.replace(r#"type="mysql""#, r#"type="dual-primary""#);
+    assert!(is_told(&pair));
+    let option = r#"<nvpair name="load-threshold" value="500%"/></cluster_property_set>"#;
+    assert!(!is_told(&pair.replace("</cluster_property_set>", option)));
+}
+
+#[test]
 fn an_address_for_readers_follows_a_rule() {
     let rule = r#"<rsc_location id="a" rsc="db-ip"><rule/></rsc_location><ignored"#;
     assert_eq!(
