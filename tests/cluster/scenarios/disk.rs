@@ -3,11 +3,11 @@
 //! A disk that hangs or is read-only is what the server's system calls make of it: a real one that hangs would keep a
 //! container from being switched off, and containers cannot have one that turns read-only under a running server.
 
-use lab::family::{Words, both};
+use lab::family::{Family, Words, both};
 
 use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, Scenario, release};
-use crate::script::Expect::{NewPrimary, PrimaryOn, Whole};
-use crate::script::Step::{CleanUp, Cluster, Expect, Measure, Move, Shell, Write};
+use crate::script::Expect::{NewPrimary, PrimaryOn, Says, Whole};
+use crate::script::Step::{Baton, CleanUp, Cluster, Expect, In, Measure, Move, Shell, Write};
 use crate::script::Who::{Primary, Replica};
 
 /// The data, on a disk in memory with little room left.
@@ -54,6 +54,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             KEEP_REPLICA_AWAY,
             Shell(Replica, BACK_TO_OLD_DISK),
             LET_REPLICA_COME,
+            // The old disk is like a restored backup, and MySQL would skip the transactions that it wrote since.
+            In(
+                Family::MySql,
+                &[
+                    Expect(Says(Replica, both("lacks transactions that originated on it"))),
+                    Baton(Replica, "rebuild {replica} --yes"),
+                ],
+            ),
         ],
     },
     Scenario {

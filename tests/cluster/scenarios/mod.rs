@@ -160,6 +160,13 @@ const LATE_FALLBACK: Step = Cluster(
 );
 const EARLY_FALLBACK: Step = Cluster("crm_resource --resource db --set-parameter alone_after --parameter-value 1s");
 
+/// For scenarios in which an administrator repairs what the node would otherwise repair first.
+const WITHOUT_SELF_HEALING: Step = Cluster(
+    "crm_resource --resource db --set-parameter self_heal --parameter-value false && \
+     for attempt in 1 2 3 4 5 6; do crm_resource --wait --timeout 5s && break; done",
+);
+const WITH_SELF_HEALING: Step = Cluster("crm_resource --resource db --set-parameter self_heal --parameter-value true");
+
 /// What a monitor asks for where a server runs with other settings than the resource has.
 pub(crate) const RESTART_DATABASE: Step = Cluster("crm_resource --restart --resource db-clone >/dev/null");
 

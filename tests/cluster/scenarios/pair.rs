@@ -5,7 +5,7 @@ use lab::family::{ACKNOWLEDGING, Family, Words, both};
 
 use super::{
     DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9,
-    QUICK_FENCING, SLOW_FENCING, Scenario, release, test,
+    QUICK_FENCING, SLOW_FENCING, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test,
 };
 use crate::script::Expect::{
     APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, PrimaryOn, Prints, Says, Whole,
@@ -150,6 +150,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         script: &[In(
             Family::MariaDb,
             &[
+                WITHOUT_SELF_HEALING,
                 FENCED_NODES_STAY_OFF,
                 // A busy applier may get past it, and then needs a rebuild: tests/replication/on_mariadb/errant.rs.
                 Pause,
@@ -167,6 +168,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 Baton(Replica, "repair {replica} --yes"),
                 Expect(PrimaryOn(Replica)),
                 CleanUp,
+                WITH_SELF_HEALING,
                 FENCED_NODES_REBOOT,
                 Hit(Primary, PowerOn),
             ],
