@@ -29,7 +29,7 @@ fn a_machine_with_an_old_cluster_and_without_ssh_joins() {
     let before = servers();
     let mistyped = nodes.setup(2).replace("backend=", "usrname=x backend=");
     let told = nodes.run_on_n1(&format!("{mistyped}; [ $? = 2 ]"));
-    assert!(told.contains(r#"parameter "usrname" is not known"#), "{told}");
+    assert!(told.contains("has no parameter usrname"), "{told}");
     assert_eq!(servers(), before, "a server was stopped for nothing");
     set_up_through_join(&nodes);
     let old = nodes.sh("n1", "crm_attribute --name old --query --quiet").stdout;
@@ -160,6 +160,11 @@ fn it_is_interrupted_at_each_step_and_repeated() {
 fn the_primary_loses_its_power_at_each_step() {
     let nodes = Nodes::start_bare(2, Flavour::Trixie);
     nodes.run_on_n1("mariadb --execute 'CREATE DATABASE log; CREATE TABLE log.boots (id SERIAL)'");
+    // Otherwise Pacemaker has the database 0.2 s after the stop, before the power can be cut.
+    nodes.run_on_n1(
+        r"printf '[Service]\nExecStopPost=/bin/sleep 10\n' |
+        install -D -m 644 /dev/stdin /etc/systemd/system/mariadb.service.d/slow.conf && systemctl daemon-reload",
+    );
     let steps = [
         ("] Install packages", "pgrep -x dpkg"),
         ("] Check the cluster", "true"),
