@@ -1,16 +1,19 @@
-//! Looks at the cluster again: after a question, and while a command waits.
+//! Looks at the cluster again: while Pacemaker is finding out the roles, after a question, and while a command waits.
 
 use std::time::{Duration, Instant};
 
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::mysql::admin::overview::Member;
+use crate::mysql::stored;
 use crate::output;
 use crate::sys::deadline::Deadline;
 
 const STEP: Duration = Duration::from_millis(200);
 /// Pacemaker does not respond while the nodes agree on a new membership, or while the machine is overloaded.
 const UNRESPONSIVE: Duration = Duration::from_secs(60);
+/// Two monitors of a replica, and one of the primary after them.
+pub(super) const SETTLE: Duration = Duration::from_secs(6);
 
 /// What a plan may rely on, for each node.
 #[derive(Debug, PartialEq, Eq)]
@@ -25,6 +28,35 @@ struct NodeRole {
 }
 
 impl ClusterContext {
+    /// Reads the status again once Pacemaker is idle, and thus knows the primary: see [`ClusterContext::last_primary`].
+    pub(crate) fn settle(&mut self) -> Result<()> {
+        if self.cluster.is_err() {
+            return Ok(());
+        }
+        self.await_idle(SETTLE);
+        self.refresh()?;
+        // Self-healing waits for the same idle moment to begin its clean-up.
+        if self.primary() != self.last_primary() {
+            self.await_idle(SETTLE);
+            self.refresh()?;
+        }
+        Ok(())
+    }
+
+    /// The primary, or else the running server that was primary last. Pacemaker lists a primary that still accepts writes as a
+    /// replica from a parameter change to its next monitor, and as stopped from a clean-up to its probe.
+    pub(crate) fn last_primary(&self) -> Option<String> {
+        if let Some(primary) = self.primary() {
+            return Some(primary);
+        }
+        let node = stored::epoch(&self.configuration, &self.resource.id).ok()??.node;
+        // Without quorum, the other nodes may have opened a later epoch.
+        let is_current = self.cluster.as_ref().is_ok_and(|status| status.quorum);
+        // A stop deletes the promotion score, and a clean-up does not.
+        let has_score = self.is_ready(&node) && self.score(&node) > Some(0);
+        (is_current && (self.runs_on(&self.resource.id, &node) || has_score)).then_some(node)
+    }
+
     /// Call this before a question, and [`ClusterContext::still_has`] after the answer.
     pub(crate) fn roles(&self) -> Result<Roles> {
         let overview = self.overview()?;

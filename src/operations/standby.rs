@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::recheck::SETTLE;
 use super::switchover::{self, OldPrimary, carry_out, drain, plan};
 use super::{Answer, peer};
 use crate::cluster::topology::Topology;
@@ -23,8 +24,6 @@ const START: Duration = Duration::from_secs(300);
 /// How long a peer may take to catch up. Before a shutdown, that must fit into the timeout of `baton-handover.service`.
 const CATCH_UP: Duration = Duration::from_secs(3600);
 const CATCH_UP_AT_SHUTDOWN: Duration = Duration::from_secs(40);
-/// Two monitors of a replica, and one of the primary after them.
-const SETTLE: Duration = Duration::from_secs(6);
 
 pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
     context.require(node)?;
@@ -303,16 +302,6 @@ fn drain_before_shutdown(context: &mut ClusterContext) -> Result<()> {
 }
 
 impl ClusterContext {
-    /// Reads the status again once Pacemaker is idle. It records the reload after a parameter change as a start, so the primary
-    /// is listed as a replica until its next monitor. After a clean-up, a server is listed as stopped until it has been probed.
-    pub(crate) fn settle(&mut self) -> Result<()> {
-        if self.cluster.is_err() {
-            return Ok(());
-        }
-        self.await_idle(SETTLE);
-        self.refresh()
-    }
-
     /// The other node of a dual-primary pair, if both are writable.
     fn writable_peer(&self, node: &str) -> Option<String> {
         let is_peer = |other: &String| other != node && self.is_primary(other);

@@ -51,14 +51,23 @@ fn a_failure_is_cleared_unless_that_could_disturb_a_recovery() {
 
 #[test]
 fn the_last_primary_is_known_while_pacemaker_shows_none() {
-    let epoch = r#"{"format":2,"number":1,"node":"n1","server_id":1,"position":"","opened_at":"","evidence":"","ackers":{},
+    let epoch = r#"{"format":2,"number":1,"node":"NAME","server_id":1,"position":"","opened_at":"","evidence":"","ackers":{},
         "required":0,"baseline":"","version":1}"#;
-    for (has_quorum, is_running, expected) in [(true, true, Some("n1")), (false, true, None), (true, false, None)] {
-        let (mut context, _) = with_option("epoch", epoch);
+    // Only n2 has a promotion score.
+    for (index, has_quorum, is_listed, is_online, expected) in [
+        (0, true, true, true, Some("n1")),
+        (0, false, true, true, None),
+        (0, true, false, true, None),
+        (1, true, false, true, Some("n2")),
+        (1, false, false, true, None),
+        (1, true, false, false, None),
+    ] {
+        let (mut context, _) = with_option("epoch", &epoch.replace("NAME", PAIR[index]));
         let status = context.cluster.as_mut().unwrap();
         status.quorum = has_quorum;
         status.instances[0].promoted = false;
-        status.instances[0].nodes.retain(|_| is_running);
+        status.instances[index].nodes.retain(|_| is_listed);
+        status.nodes[index].online = is_online;
         assert_eq!(context.last_primary().as_deref(), expected);
     }
 }

@@ -15,7 +15,6 @@ use crate::health::Health;
 use crate::health::backups::{self, Reports};
 use crate::health::problems::Problem;
 use crate::mysql::backup::{BackupSettings, shared, take};
-use crate::mysql::stored;
 use crate::output::{self, ChangeReport, Colour, Consent, Ticker};
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, random};
@@ -84,20 +83,6 @@ pub(crate) fn run(context: Result<ClusterContext>, command: Option<&Command>) ->
         }
         Some(Command::Verify(options)) => restore::verify(context, options),
         Some(Command::Stop(consent)) => stop(&context?, consent.yes),
-    }
-}
-
-impl ClusterContext {
-    /// The primary, or else the running server that was primary last. After a parameter change, Pacemaker may show no primary
-    /// for some seconds, while that server still accepts writes.
-    pub(crate) fn last_primary(&self) -> Option<String> {
-        if let Some(primary) = self.primary() {
-            return Some(primary);
-        }
-        let epoch = stored::epoch(&self.configuration, &self.resource.id).ok()??;
-        // Without quorum, the other nodes may have opened a later epoch.
-        let is_current = self.cluster.as_ref().is_ok_and(|status| status.quorum);
-        (is_current && self.runs_on(&self.resource.id, &epoch.node)).then_some(epoch.node)
     }
 }
 
@@ -183,42 +168,64 @@ fn request(context: &mut ClusterContext, mut settings: BackupSettings) -> Result
     context::note_change();
     shared::store_settings(&context.tools, &context.resource.id, &settings)?;
     output::say("Taking a backup on a replica. If you interrupt this command, the backup continues.");
+    let reports = await_backup(context, settings.request)?;
+    let nodes = context.nodes();
+    if let Some(node) = taken_by(&reports, settings.request) {
+        output::say_painted(Colour::Green, &format!("The backup on {node} is complete."));
+        return Ok(print_problems(context, &reports));
+    }
+    if nodes.iter().any(|node| service::is_healthy_replica(context, node)) {
+        output::say_painted(Colour::Red, "No backup was taken.");
+    } else {
+        output::say_wrapped(
+            "",
+            "There is no healthy replica. The backup waits for one, and after an hour the primary takes it.",
+        );
+    }
+    Ok(print_problems(context, &reports).max(Health::Degraded))
+}
+
+/// Returns the nodes' reports on this request once the backup is complete, or is not going to begin.
+fn await_backup(context: &mut ClusterContext, request: u64) -> Result<Reports> {
     let (ticker, mut begin) = (Ticker::start(), Deadline::after(BEGIN));
     loop {
         Deadline::after(STEP).pause(STEP);
         let mut reports = shared::reports(&context.tools, &context.resource.id)?;
-        reports.retain(|_, report| report.request >= settings.request);
-        let has_reported = |node: &String| reports.contains_key(node) || !context.is_ready(node);
-        let has_all = context.nodes().iter().all(has_reported);
-        let is_stuck = |node: &String| {
-            let has_failed = reports
-                .get(node)
-                .is_some_and(|it| it.backup_error.is_some() || it.archive_error.is_some());
-            has_failed || !service::is_healthy_replica(context, node)
-        };
-        let done = backups::newest(&reports).filter(|(_, it)| it.request >= settings.request);
+        reports.retain(|_, report| report.request >= request);
         if let Some((node, percent)) = reports.iter().find_map(|(node, it)| Some((node, it.percent?))) {
             ticker.describe(format!("{node} has copied {percent}%"));
             begin = Deadline::after(BEGIN);
-        } else if begin.expired() || has_all && (done.is_some() || context.nodes().iter().all(is_stuck)) {
-            context.refresh()?;
-            match done {
-                Some((node, _)) => output::say_painted(Colour::Green, &format!("The backup on {node} is complete.")),
-                None if context
-                    .nodes()
-                    .iter()
-                    .any(|node| service::is_healthy_replica(context, node)) =>
-                {
-                    output::say_painted(Colour::Red, "No backup was taken.");
-                }
-                None => output::say_wrapped(
-                    "",
-                    "There is no healthy replica. The backup waits for one, and after an hour the primary takes it.",
-                ),
-            }
-            return Ok(print_problems(context, &reports).max(done.map_or(Health::Degraded, |_| Health::Fine)));
+            continue;
+        }
+        ticker.describe("waiting for a healthy replica to begin".to_owned());
+        let is_known = context.refresh().is_ok() && context.cluster.is_ok();
+        if begin.expired() || is_known && is_final(context, &reports, request) {
+            return Ok(reports);
         }
     }
+}
+
+/// Whether every node has reported, and either the backup is complete or no replica is left that could take it. A replica that is
+/// not healthy still counts: it may just have started, or be catching up.
+fn is_final(context: &ClusterContext, reports: &Reports, request: u64) -> bool {
+    let primary = context.last_primary();
+    let is_taken = taken_by(reports, request).is_some();
+    for node in context.nodes().iter().filter(|node| context.is_ready(node)) {
+        let Some(report) = reports.get(node) else {
+            return false;
+        };
+        let has_failed = report.backup_error.is_some() || report.archive_error.is_some();
+        if !is_taken && !has_failed && primary.as_ref() != Some(node) {
+            return false;
+        }
+    }
+    true
+}
+
+/// The node that has a backup for this request.
+fn taken_by(reports: &Reports, request: u64) -> Option<&String> {
+    let (node, newest) = backups::newest(reports)?;
+    (newest.request >= request).then_some(node)
 }
 
 fn stop(context: &ClusterContext, yes: bool) -> Result<Health> {

@@ -35,7 +35,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         script: &[
             CleanUp,
             LATE_FALLBACK,
-            SET_UP,
+            step!(Primary, "set_up_during_clean_up"),
             Shell(Primary, both("! ls -d /var/backups/baton/db/*/backups/*")),
             // Otherwise the schema change might wait behind other commits, and never reach the binary log.
             Pause,
@@ -125,13 +125,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     Scenario {
         name: "backup-in-trouble",
-        story: "a restore to a time, and backups with a full disk, an interruption, a damaged file and a gap",
+        story: "a restore to a time, and backups with a full disk, a late replica, an interruption, a damaged file and a gap",
         runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 5,
         script: &[
             CleanUp,
             step!(Primary, "survive_full_disk {replica}"),
-            SET_UP,
+            step!(Primary, "set_up_before_replica_is_healthy {replica}"),
             step!(Primary, "change_and_restore_by_time"),
             Expect(CaughtUp(Replica)),
             step!(Replica, "survive_trouble"),

@@ -167,6 +167,29 @@ survive_full_disk() {
     baton backup now
 }
 
+# On the primary. From a clean-up to its probe, Pacemaker lists the server as stopped. The delay makes that last.
+set_up_during_clean_up() {
+    delay=$(crm_attribute --name transition-delay --quiet)
+    crm_attribute --name transition-delay --update 2s
+    crm_resource --refresh --resource db --node "$(crm_node --name)"
+    timeout 2 sh -c 'while crm_mon --one-shot | grep Promoted; do :; done'
+    baton backup setup $directory
+    crm_attribute --name transition-delay --update "$delay"
+}
+
+# On the primary. The replica becomes healthy only after the command has started.
+set_up_before_replica_is_healthy() {
+    ssh "$1" "$client --execute 'STOP REPLICA SQL_THREAD'"
+    score="crm_attribute --node $1 --name master-db --lifetime reboot --query --quiet"
+    timeout 20 sh -c "until $score | grep -x 750; do sleep 0.2; done"
+    baton backup setup $directory &
+    command=$!
+    # Two rounds of the nodes' reports.
+    sleep 4
+    ssh "$1" "$client --execute 'START REPLICA SQL_THREAD'"
+    wait $command
+}
+
 stop_backups() {
     baton backup stop --yes
     while attrd_updater --name baton-db-backup --query --all --private 2>&1 | grep request; do sleep 0.5; done
