@@ -66,7 +66,9 @@ pub(crate) fn setup(options: &SetupOptions) -> Result<Health> {
 
 pub(crate) fn add(resource: Option<&str>, options: &AddOptions) -> Result<Health> {
     build(&options.common, DrillOption::Skip, None, |names| {
-        options.spec(&ClusterContext::find(resource, PATIENT)?, names)
+        let mut context = ClusterContext::find(resource, PATIENT)?;
+        context.settle()?;
+        options.spec(&context, names)
     })
 }
 

@@ -33,6 +33,7 @@ pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
         }
     }
     let mut context = pacemaker::context()?;
+    context.settle()?;
     let all_online = context.configuration.nodes().iter().all(|node| context.is_ready(node));
     if !all_online || !context.is_primary(&drill.primary) {
         output::say("Skipping the drill: a node is offline, or the primary has moved.");

@@ -18,7 +18,6 @@ use crate::setup::plan::checks::LEAVE_BY_HAND;
 use crate::setup::plan::step::{Action, Phase, Plan, Step};
 use crate::setup::session::{self, Failure, Session};
 use crate::setup::task::Task;
-use crate::sys::deadline::Deadline;
 use crate::sys::parallel::at_once;
 use crate::sys::signals::SignalGuard;
 
@@ -277,9 +276,8 @@ fn heading(step: &Step) -> &str {
 
 /// A timeout is no failure: the status that follows names the cause.
 fn await_replicas(nodes: &[String]) -> Result<Health> {
-    let context = pacemaker::context()?;
     let waiting_for = "the new replicas to acknowledge commits";
-    let result = Deadline::after(REPLICATION_LIMIT).poll(waiting_for, Duration::from_millis(500), || {
+    let result = pacemaker::context()?.wait_until(waiting_for, REPLICATION_LIMIT, |context| {
         let overview = context.overview()?;
         // The primary notices a new replica with its next monitor.
         let primary = context.primary().and_then(|primary| overview.member(&primary));
