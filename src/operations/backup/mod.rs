@@ -179,8 +179,9 @@ fn request(context: &mut ClusterContext, mut settings: BackupSettings) -> Result
     } else {
         output::say_wrapped(
             "",
-            "There is no healthy replica. The backup waits for one, and after an hour the primary takes it.",
+            "There is no healthy replica. The backup waits for one, and after an hour the primary takes it. For the cause, run:",
         );
+        output::say("    baton status");
     }
     Ok(print_problems(context, &reports).max(Health::Degraded))
 }
