@@ -201,19 +201,19 @@ impl ClusterContext {
         self.node(node).is_some_and(|node| node.standby)
     }
 
-    /// Whether the resource has an instance on a node.
+    /// Whether the resource has an instance on a node, also one that is starting, is stopping or has failed.
     pub(crate) fn runs_on(&self, resource: &str, node: &str) -> bool {
-        let status = self.cluster.as_ref().ok();
-        let mut nodes = status
-            .into_iter()
-            .flat_map(|status| status.of(resource))
-            .flat_map(|instance| &instance.nodes);
-        nodes.any(|name| name == node)
+        self.cluster.iter().any(|it| it.instance_on(resource, node).is_some())
+    }
+
+    pub(crate) fn is_available_on(&self, resource: &str, node: &str) -> bool {
+        let instance = self.cluster.iter().find_map(|it| it.instance_on(resource, node));
+        instance.is_some_and(|instance| !instance.unavailable)
     }
 
     /// Whether clients reach this node at every address of the primary.
     pub(crate) fn addresses_are_on(&self, node: &str) -> bool {
-        self.addresses().iter().all(|address| self.runs_on(&address.id, node))
+        self.addresses().iter().all(|it| self.is_available_on(&it.id, node))
     }
 
     /// Why Pacemaker could not start the server of a node. It does not try again before a clean-up.

@@ -11,6 +11,8 @@ use crate::sys::clock;
 
 /// Pacemaker before 2.1.0 has the second word.
 const PROMOTED: [&str; 2] = ["Promoted", "Master"];
+/// Pacemaker shows these in place of the role.
+const STARTING_OR_STOPPING: [&str; 2] = ["Starting", "Stopping"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Status {
@@ -56,7 +58,9 @@ pub(crate) struct Instance {
     pub(crate) managed: bool,
     /// Pacemaker could not stop it, and waits for a person.
     pub(crate) blocked: bool,
-    /// An action, such as its start, has not ended yet.
+    /// It has failed, or its start or stop has not ended yet. Pacemaker lists its node all the same.
+    pub(crate) unavailable: bool,
+    /// Its first monitor has not ended yet.
     pub(crate) pending: bool,
     /// More than one where it is active several times.
     pub(crate) nodes: Vec<String>,
@@ -129,10 +133,14 @@ impl Status {
             .filter(move |instance| instance.resource == resource)
     }
 
+    pub(crate) fn instance_on<'a>(&'a self, resource: &'a str, node: &str) -> Option<&'a Instance> {
+        self.of(resource)
+            .find(|instance| instance.nodes.iter().any(|name| name == node))
+    }
+
     /// Where instances of the resource may run. None without quorum: such a part of the cluster knows nothing of the others.
     pub(crate) fn running(&self, resource: &str) -> Option<Running> {
-        let instances = || self.of(resource).flat_map(|instance| &instance.nodes);
-        let runs_one = |node: &Node| instances().any(|name| *name == node.name);
+        let runs_one = |node: &Node| self.instance_on(resource, &node.name).is_some();
         let names = |includes: &dyn Fn(&Node) -> bool| {
             let nodes = self.nodes.iter().filter(|node| includes(node));
             nodes.map(|node| node.name.clone()).collect()
@@ -188,6 +196,7 @@ fn instance(element: &Element) -> Instance {
         promoted: PROMOTED.contains(&element.text("role")),
         managed: element.text("managed") != "false",
         blocked: element.is_true("blocked"),
+        unavailable: element.is_true("failed") || STARTING_OR_STOPPING.contains(&element.text("role")),
         pending: element.get("pending").is_some(),
         nodes: nodes.collect(),
     }
@@ -260,6 +269,20 @@ mod tests {
     fn without_quorum_nothing_is_known() {
         assert_eq!(Status::parse(&xml(false)).unwrap().running("db"), None);
         assert!(Status::parse("<a></b>").is_err());
+    }
+
+    #[test]
+    fn a_resource_is_available_from_the_end_of_its_start_until_it_fails_or_stops() {
+        for (attributes, unavailable) in [
+            ("role='Starting' failed='false'", true),
+            ("role='Started' failed='false' pending='Monitoring'", false),
+            ("role='Started' failed='false'", false),
+            ("role='Started' failed='true'", true),
+            ("role='Stopping' failed='false'", true),
+        ] {
+            let element = Element::parse(&format!("<resource {attributes}><node name='n1'/></resource>")).unwrap();
+            assert_eq!(instance(&element).unavailable, unavailable, "{attributes}");
+        }
     }
 
     #[test]

@@ -33,8 +33,8 @@ pub(crate) fn may_clear(context: &ClusterContext, id: &str) -> bool {
 pub(crate) fn has_recovered(context: &ClusterContext, id: &str) -> bool {
     let node = &context.own_name;
     if id == context.resource.id {
-        return context.runs_on(id, node) && (context.score(node).is_some() || context.is_primary(node));
+        return context.is_available_on(id, node) && (context.score(node).is_some() || context.is_primary(node));
     }
     let mut instances = context.cluster.iter().flat_map(|status| status.of(id));
-    instances.any(|instance| !instance.nodes.is_empty() && !instance.pending)
+    instances.any(|instance| !instance.nodes.is_empty() && !instance.unavailable && !instance.pending)
 }

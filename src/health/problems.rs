@@ -242,7 +242,7 @@ fn missing_addresses(context: &ClusterContext, primary: Option<&str>) -> Vec<Pro
     let Some(primary) = primary else { return Vec::new() };
     let mut found = Vec::new();
     for address in context.addresses() {
-        if !context.runs_on(&address.id, primary) {
+        if !context.is_available_on(&address.id, primary) {
             let ip = address.parameters.get("ip").unwrap_or(&address.id);
             let text = format!("virtual IP {ip} is not on this node, so clients cannot reach the primary");
             let next = format!("crm_resource --why --resource {}", address.id);

@@ -21,7 +21,9 @@ pub(crate) fn addresses(context: &ClusterContext) -> Vec<Resource> {
 
 pub(crate) fn holder(context: &ClusterContext, address: &Resource) -> Option<String> {
     let nodes = context.configuration.nodes();
-    nodes.into_iter().find(|node| context.runs_on(&address.id, node))
+    nodes
+        .into_iter()
+        .find(|node| context.is_available_on(&address.id, node))
 }
 
 /// Whether the node's agent allows reads; unknown until its first monitor after the address was configured.

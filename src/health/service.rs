@@ -103,7 +103,7 @@ fn serving(context: &ClusterContext, overview: &Overview, primary: &Member) -> S
 
 pub(super) fn virtual_ips(context: &ClusterContext, node: &str) -> Vec<String> {
     let mut addresses = context.addresses();
-    addresses.retain(|address| context.runs_on(&address.id, node));
+    addresses.retain(|address| context.is_available_on(&address.id, node));
     let ips = addresses.iter().filter_map(|address| address.parameters.get("ip"));
     ips.cloned().collect()
 }

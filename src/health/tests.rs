@@ -49,9 +49,8 @@ fn cluster_with(nodes: &[&str], edit: (&str, &str)) -> (ClusterContext, Overview
             resource: "db".to_owned(),
             promoted: *node == "n1",
             managed: true,
-            blocked: false,
-            pending: false,
             nodes: vec![(*node).to_owned()],
+            ..Instance::default()
         });
     }
     let resource = configuration.resources().remove(1);
@@ -108,6 +107,24 @@ fn has_problem(summary: &Summary, words: &str, command: &str) {
 fn every_healthy_replica_is_a_successor_even_before_its_score_is_set() {
     let expected = (Health::Fine, Service::Available, Outcome::Lossless, "n2 n3".to_owned());
     assert_eq!(verdict(&with_faults(THREE, &[])), expected);
+}
+
+#[test]
+fn clients_cannot_reach_a_virtual_ip_that_is_still_starting() {
+    let vip = r#"<primitive id="vip" class="ocf" provider="baton" type="floating-ip">
+        <instance_attributes><nvpair name="ip" value="192.0.2.100"/></instance_attributes></primitive></resources><constraints>
+        <rsc_colocation rsc="vip" with-rsc="db-clone" with-rsc-role="Promoted" score="INFINITY"/></constraints>"#;
+    for (unavailable, expected) in [(true, Service::NoVirtualIp), (false, Service::Available)] {
+        let (mut context, overview) = cluster_with(PAIR, ("</resources><constraints/>", vip));
+        context.cluster.as_mut().unwrap().instances.push(Instance {
+            resource: "vip".to_owned(),
+            unavailable,
+            nodes: vec!["n1".to_owned()],
+            ..Instance::default()
+        });
+        assert_eq!(summarize(&context, &overview).service, expected);
+        assert_eq!(context.addresses_are_on("n1"), !unavailable);
+    }
 }
 
 #[test]

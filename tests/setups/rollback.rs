@@ -11,11 +11,11 @@ const SETTINGS: &str = r#"
     systemctl restart $(command -v mariadb >/dev/null && echo mariadb || echo mysql)"#;
 const ACCOUNT: &str = "SET sql_log_bin = 0; CREATE USER copy@'%' IDENTIFIED BY 'it''s secret';
     GRANT REPLICATION SLAVE ON *.* TO copy@'%'";
-/// A virtual IP agent whose start fails, after these commands.
+/// A virtual IP agent whose start runs `/root/on-start` and fails. It takes long enough for setup to see it in progress.
 const BREAK_VIP: &str = r#"
     cd /usr/lib/ocf/resource.d/baton
     rm floating-ip
-    printf '#!/bin/sh\n[ "$1" != start ] || { sh /root/on-start; exit 1; }\nexec /usr/sbin/baton floating-ip "$@"\n' >floating-ip
+    printf '#!/bin/sh\n[ "$1" != start ] || { sh /root/on-start; sleep 3; exit 1; }\nexec /usr/sbin/baton floating-ip "$@"\n' >floating-ip
     chmod 755 floating-ip
     touch /root/on-start"#;
 

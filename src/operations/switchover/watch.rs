@@ -85,7 +85,10 @@ impl Watch {
         };
         let Summary { service, primary, .. } = summarize(context, &overview);
         let node = primary.as_deref().unwrap_or_default();
-        let has_addresses = self.addresses.iter().all(|address| context.runs_on(address, node));
+        let has_addresses = self
+            .addresses
+            .iter()
+            .all(|address| context.is_available_on(address, node));
         // The CIB and the status are read one after the other, so the epoch must name this primary.
         let epoch = overview.epoch.filter(|epoch| epoch.node == node);
         let has_new_epoch = epoch.map(|epoch| epoch.number) > self.before.epoch.as_ref().map(|epoch| epoch.number);
