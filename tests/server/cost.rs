@@ -3,8 +3,8 @@
 use std::process::Command;
 use std::time::Duration;
 
-use support::Ended;
 use support::server::{Server, copy};
+use support::{Ended, write};
 
 const RUNS: usize = 20;
 
@@ -25,9 +25,15 @@ fn a_monitor_costs_a_few_milliseconds() {
     copy("/bin/sleep".as_ref(), &daemon);
     let mut daemon = Command::new(&daemon).arg("600").spawn().unwrap();
     let monitor = server.promotable();
+    // Without a CIB, every monitor would try again to find the location rules of a reader virtual IP.
+    let cib = "<cib><configuration></configuration></cib>";
+    write(server.path("cluster/sbin/working@n1/cib.xml"), cib, 0o644);
     monitor.run("monitor").warns(8, &["no semi-sync replica is connected"]);
-    for (kind, call) in [("promoted", monitor), ("probe", server.call())] {
-        let ended: Vec<Ended> = (0..RUNS).map(|_| call.run("monitor")).collect();
+    let measured = [("promoted", monitor), ("probe", server.call())]
+        .map(|(kind, call)| (kind, Vec::from_iter((0..RUNS).map(|_| call.run("monitor")))));
+    daemon.kill().unwrap();
+    daemon.wait().unwrap();
+    for (kind, ended) in measured {
         assert!(ended.iter().all(|ended| ended.code == 8), "{ended:?}");
         let cpu = median(&ended, |ended| ended.cpu);
         let wall = median(&ended, |ended| ended.took);
@@ -36,6 +42,4 @@ fn a_monitor_costs_a_few_milliseconds() {
         assert!(cpu <= Duration::from_millis(cpu_limit), "{cpu:?}");
         assert!(resident <= resident_limit, "{resident} MiB");
     }
-    daemon.kill().unwrap();
-    daemon.wait().unwrap();
 }
