@@ -41,7 +41,7 @@ impl Results {
         for (name, limit, measured) in self.targets() {
             let is_met = measured <= limit;
             let verdict = if is_met { "met" } else { "MISSED" };
-            screen.say(&format!("| {name} | {limit} | {measured:.2} | {verdict} |"));
+            screen.say(&format!("| {name} | {limit:.2} | {measured:.2} | {verdict} |"));
             all_met &= is_met;
         }
         all_met
