@@ -110,7 +110,7 @@ impl<'a> Inbox<'a> {
         let refused = self.webhook.refused();
         self.webhook.behave(Behaviour::Fail);
         eventually("a retry", PATIENCE, || (self.webhook.refused() > refused).then_some(()));
-        self.webhook.behave(Behaviour::Accept);
+        self.webhook.behave(Behaviour::Recover);
         let alert = self.await_title(title);
         assert_eq!(alert["promotion"]["phases"][0][1], "the server had failed", "{alert}");
         assert_eq!(

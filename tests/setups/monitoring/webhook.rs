@@ -15,6 +15,9 @@ pub(super) enum Behaviour {
     /// Reads the request, and never answers.
     Hang,
     Fail,
+    /// Fails until the oldest alert that it refused is retried, and accepts from then on. If it recovered between two attempts of
+    /// one round, a later alert could replace that one.
+    Recover,
 }
 
 #[derive(Default)]
@@ -22,6 +25,8 @@ struct State {
     behaviour: Behaviour,
     accepted: Vec<Value>,
     refused: usize,
+    /// The title of the first alert that was refused since one was accepted.
+    oldest_refused: Option<Value>,
     hanging: Vec<TcpStream>,
 }
 
@@ -41,7 +46,12 @@ impl Webhook {
     }
 
     pub(super) fn behave(&self, behaviour: Behaviour) {
-        self.state.lock().unwrap().behaviour = behaviour;
+        let mut state = self.state.lock().unwrap();
+        state.behaviour = behaviour;
+        // A test alert that was refused is not retried.
+        if matches!(behaviour, Behaviour::Accept) {
+            state.oldest_refused = None;
+        }
     }
 
     pub(super) fn accepted(&self) -> Vec<Value> {
@@ -67,14 +77,19 @@ fn answer(mut stream: TcpStream, state: &Mutex<State>) {
         .iter()
         .find_map(|line| line.strip_prefix("Content-Length: "))
         .unwrap();
-    let alert = serde_json::from_reader(reader.take(length.parse().unwrap())).unwrap();
+    let alert: Value = serde_json::from_reader(reader.take(length.parse().unwrap())).unwrap();
     let mut state = state.lock().unwrap();
+    let is_oldest = *state.oldest_refused.get_or_insert_with(|| alert["title"].clone()) == alert["title"];
+    if is_oldest && matches!(state.behaviour, Behaviour::Recover) {
+        state.behaviour = Behaviour::Accept;
+    }
     let status = match state.behaviour {
         Behaviour::Accept => {
+            state.oldest_refused = None;
             state.accepted.push(alert);
             "200 OK"
         }
-        Behaviour::Fail => {
+        Behaviour::Fail | Behaviour::Recover => {
             state.refused += 1;
             "500 Internal Server Error"
         }
