@@ -8,6 +8,7 @@ use crate::error::{Error, Result};
 use crate::ocf::env::Env;
 
 const WIDTH: usize = 80;
+const CLEAR_LINE: &str = "\r\x1b[K";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Colour {
@@ -110,17 +111,12 @@ impl Ticker {
                     Ok(text) => activity = text,
                     Err(RecvTimeoutError::Disconnected) => return,
                     Err(RecvTimeoutError::Timeout) => {
-                        // A progress bar may be on this line.
-                        let clear = if std::io::stdout().is_terminal() {
-                            "\r\x1b[K"
-                        } else {
-                            ""
-                        };
-                        say(&format!(
-                            "{clear}    {} s: {}",
-                            began.elapsed().as_secs(),
-                            printable(&activity)
-                        ));
+                        let mut line = format!("    {} s: {}", began.elapsed().as_secs(), printable(&activity));
+                        if std::io::stdout().is_terminal() {
+                            // A progress bar may be on this line. While `ssh -t` runs, a newline does not return the cursor.
+                            line = format!("{CLEAR_LINE}{line}\r");
+                        }
+                        say(&line);
                         // After two minutes, once a minute.
                         due = began.elapsed() + if due < 12 * INTERVAL { INTERVAL } else { 6 * INTERVAL };
                     }
@@ -170,10 +166,10 @@ impl Bar {
         }
     }
 
-    /// Ends the line.
+    /// Erases the bar. The total is an estimate, so a finished copy may still show time left.
     pub(crate) fn close(&self) {
         if self.shown.is_some() {
-            say("");
+            let _ = write!(std::io::stdout(), "{CLEAR_LINE}").and_then(|()| std::io::stdout().flush());
         }
     }
 }

@@ -368,10 +368,10 @@ fn report(layout: &Layout<'_>) -> Result<Health> {
         false => repointing(layout),
     };
     next.push(access::describe(layout.firewall.as_ref(), layout.server.port));
-    next.push(match AlertConfig::load()? {
-        Some(_) => "Alerts are on. To test them: baton alerts test".to_owned(),
-        None => "Nobody is notified of a failover or a broken replica yet: baton alerts set --mail ADDRESS".to_owned(),
-    });
     next.iter().for_each(|line| output::say_wrapped("", line));
+    output::say(match AlertConfig::load()? {
+        Some(_) => "Alerts are on. To test them:\n    baton alerts test",
+        None => "Nobody is notified of a failover or a broken replica yet:\n    baton alerts set --mail ADDRESS",
+    });
     Ok(summary.state)
 }
