@@ -16,6 +16,7 @@ mod cloud;
 mod cluster;
 mod code;
 mod context;
+mod context_cache;
 mod error;
 mod fence;
 mod floating_ip;

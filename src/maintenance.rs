@@ -5,7 +5,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crate::cluster::last_published;
-use crate::context::{self, ClusterContext, PATIENT};
+use crate::context::{self, PATIENT};
+use crate::context_cache::ContextCache;
 use crate::error::Result;
 use crate::health::Health;
 use crate::mysql::backup::shared;
@@ -47,6 +48,7 @@ pub(crate) fn run() -> Result<Health> {
 
 #[derive(Default)]
 struct Worker {
+    cache: ContextCache,
     healer: Healer,
     /// A thread of its own, because a rebuild takes long.
     backups: Option<JoinHandle<()>>,
@@ -63,7 +65,7 @@ impl Worker {
     }
 
     fn work(&mut self, resource: &str) -> Result<()> {
-        let mut context = ClusterContext::find(Some(resource), PATIENT)?;
+        let context = self.cache.current(resource)?;
         let has_server = context.nodes().contains(&context.own_name);
         let takes_part = has_server && shared::settings(&context.configuration, resource).is_some();
         if takes_part && self.backups.as_ref().is_none_or(JoinHandle::is_finished) {
@@ -71,7 +73,7 @@ impl Worker {
             self.backups = Some(std::thread::spawn(move || backup::service::run(&resource)));
         }
         if heals_itself(&context.resource) {
-            self.healer.step(&mut context)?;
+            self.healer.step(context)?;
         }
         Ok(())
     }

@@ -40,7 +40,7 @@ impl Cluster {
     }
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Configuration(Element);
 
 /// A resource as it is configured. What a template or a surrounding clone sets is included.

@@ -6,7 +6,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crate::cluster::topology::Topology;
-use crate::context::{ClusterContext, PATIENT};
+use crate::context::ClusterContext;
+use crate::context_cache::ContextCache;
 use crate::error::{Error, Result};
 use crate::health::backups::{self, Reports};
 use crate::mysql::backup::archive::Archive;
@@ -29,13 +30,14 @@ const INTERRUPTION: Duration = Duration::from_secs(20);
 /// Returns when backups are turned off.
 pub(crate) fn run(resource: &str) {
     let mut service = Service::default();
+    let mut cache = ContextCache::default();
     let mut last_error = None;
     loop {
-        let stepped = ClusterContext::find(Some(resource), PATIENT).and_then(|context| {
+        let stepped = cache.current(resource).and_then(|context| {
             let settings = shared::settings(&context.configuration, resource);
             match &settings {
-                Some(settings) => service.step(&context, settings),
-                None => service.stop(&context),
+                Some(settings) => service.step(context, settings),
+                None => service.stop(context),
             }
             .map(|()| settings.is_some())
         });
