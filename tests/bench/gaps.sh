@@ -40,15 +40,15 @@ failover() {
 }
 
 switchover() {
-    on baton "$1" 'baton switchover --yes' </dev/null >/dev/null
+    local report
+    report=$(on baton "$1" 'baton switchover --yes' </dev/null) || { echo "$report" >&2 && return 1; }
 }
 
-# NODE: a primary that was killed may have transactions that no client was told of.
+# NODE: waits until self-healing has made the former primary a replica, which may take a rebuild.
 recover() {
     local report deadline=$((SECONDS + 180))
     until report=$(on baton "$1" 'baton status' </dev/null); do
         ((SECONDS < deadline)) || { echo "$report" >&2 && return 1; }
-        [[ $report != *"baton rebuild $1"* ]] || on baton "$1" "baton rebuild $1 --yes" </dev/null >/dev/null
         sleep 1
     done
     on baton "$1" 'crm_resource --cleanup >/dev/null; crm_resource --wait' </dev/null
@@ -79,14 +79,16 @@ endure() {
 }
 
 measure_gaps() {
-    local round fault
+    local round fault gap
     query "$(address baton service)" 'CREATE TABLE sbtest.gaps (id SERIAL)'
     for round in $(seq "$ROUNDS"); do
         for fault in failover switchover; do
             sleep 3
-            record gaps "$fault" idle "$(interrupt "$fault")"
+            gap=$(interrupt "$fault")
+            record gaps "$fault" idle "$gap"
             if [[ $round-$fault == 1-failover ]]; then endure "$ENDURANCE"; else begin_load && sleep "$SHORT_LOAD"; fi
-            record gaps "$fault" loaded "$(interrupt "$fault")"
+            gap=$(interrupt "$fault")
+            record gaps "$fault" loaded "$gap"
         done
     done
 }
