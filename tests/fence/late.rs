@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use support::server::SOON;
-use support::{bench, eventually};
+use support::{eventually, wait};
 
 use super::harness::{Container, Engine, action};
 
@@ -62,5 +62,5 @@ fn a_device_that_answers_late_proves_off_and_is_switched_on_again() {
     let asked = asked.lock().unwrap();
     assert_eq!(asked.len(), 5, "{asked:#?}");
     assert!(asked[1].contains("/kill?") && asked[4].contains("/start"), "{asked:#?}");
-    bench::at_least(ended.took, LATE * 5);
+    wait::at_least(ended.took, LATE * 5);
 }

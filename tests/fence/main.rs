@@ -31,7 +31,7 @@ use std::time::Duration;
 
 use harness::{Container, Engine, action, docker, fence, median, power_timeout};
 use support::server::SOON;
-use support::{bench, eventually};
+use support::{bench, eventually, wait};
 
 /// Every action that asks about a node fails, soon, and never with the code for "off". Returns what off said.
 fn nothing_is_proven(engine: &Engine) -> String {
@@ -241,7 +241,7 @@ fn delay_counts_before_off_only() {
     assert_eq!(action("status", &node.0, "delay=3600").code(), 0);
     let off = action("off", &node.0, "delay=500ms");
     assert_eq!(off.code(), 0);
-    bench::at_least(off.took, Duration::from_millis(500));
+    wait::at_least(off.took, Duration::from_millis(500));
 }
 
 /// Also one that makes other agents call a node off without proof.

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use support::bench;
+use support::{bench, wait};
 
 use crate::capture::{Capture, REPLY, REQUEST};
 use crate::lab::{Lan, until};
@@ -57,7 +57,8 @@ fn the_announcement_is_repeated_as_configured_and_then_ends() {
     assert_eq!(frames.len(), 8, "{frames:?}");
     let forms: Vec<u16> = frames.iter().map(|frame| frame.operation).collect();
     assert_eq!(forms, [REQUEST, REPLY].repeat(4));
-    bench::at_least(
+    // The kernel stamps the first frame before the announcer starts, so load can only widen the gap.
+    wait::at_least(
         frames[7].at.duration_since(frames[0].at).unwrap(),
         Duration::from_millis(60),
     );

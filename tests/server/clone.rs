@@ -139,7 +139,7 @@ fn a_primary_is_not_blamed_for_the_time_that_the_tools_of_the_cluster_take() {
     let server = Server::promoted();
     let slow = server.promotable().stub("crm_attribute:hang").meta("timeout", "5000");
     let ended = slow.run("monitor").warns(8, &[]);
-    support::bench::at_least(ended.took, Duration::from_secs(1));
+    support::wait::at_least(ended.took, Duration::from_secs(1));
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn stop_kills_a_server_that_ignores_sigterm_before_its_timeout() {
     let status = child.wait().unwrap();
     let ended = ended.expect(0).within(Duration::from_millis(7500));
     // SIGTERM comes first.
-    support::bench::at_least(ended.took, Duration::from_secs(1));
+    support::wait::at_least(ended.took, Duration::from_secs(1));
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(9));
     assert!(ended.stderr.contains("did not stop in time"), "{}", ended.stderr);
 }

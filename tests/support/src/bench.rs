@@ -1,4 +1,4 @@
-//! Bounds on elapsed time. They hold only on an idle machine, so tests enforce them only with `BENCH=1`.
+//! Upper bounds on elapsed time. They hold only on an idle machine, so tests enforce them only with `BENCH=1`.
 
 use std::time::Duration;
 
@@ -11,10 +11,4 @@ pub fn enabled() -> bool {
 #[track_caller]
 pub fn at_most(took: Duration, limit: Duration) {
     assert!(!enabled() || took <= limit, "took {took:?}, allowed {limit:?}");
-}
-
-/// With `BENCH=1`, fails the test if `took` is below `limit`.
-#[track_caller]
-pub fn at_least(took: Duration, limit: Duration) {
-    assert!(!enabled() || took >= limit, "took {took:?}, expected {limit:?}");
 }

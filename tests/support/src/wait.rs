@@ -1,4 +1,4 @@
-//! Timeouts and polling. A timeout only ends a test that would hang: no test asserts how long something took.
+//! Timeouts, polling and lower time bounds. A timeout only ends a test that would hang; upper bounds are in [`crate::bench`].
 
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
@@ -17,6 +17,12 @@ static FACTOR: LazyLock<f64> = LazyLock::new(|| {
 /// Multiplies a timeout by `TIMEOUT_FACTOR`.
 pub fn scaled(timeout: Duration) -> Duration {
     timeout.mul_f64(*FACTOR)
+}
+
+/// Fails the test if `took` is below `limit`. Start measuring before the wait begins, so that load can only add to `took`.
+#[track_caller]
+pub fn at_least(took: Duration, limit: Duration) {
+    assert!(took >= limit, "took {took:?}, expected at least {limit:?}");
 }
 
 /// Polls until `check` succeeds, for at most the scaled timeout. Its error says what is still missing.
