@@ -9,6 +9,10 @@
 //!
 //! Each agent observes, decides (pure), acts, and observes again. docs/architecture.md has the map and the invariants.
 
+#![warn(clippy::dbg_macro, clippy::todo)]
+// Tests may panic, and may be long.
+#![cfg_attr(not(test), warn(clippy::panic, clippy::too_many_lines, clippy::unreachable))]
+
 mod alerts;
 mod applet;
 mod cli;

@@ -1,7 +1,9 @@
 //! The health of a cluster: one verdict for every command that reports it or depends on it.
 //!
-//! [`summary::summarize`] turns a `ClusterContext` and an `Overview` into the verdict without any I/O, and `text.rs` prints that.
-//! `snapshot.rs` is the verdict for alerts and HTTP. `readiness/` has the checks of `baton doctor`, which also query the nodes.
+//! [`summary::summarize`] turns a `ClusterContext` and an `Overview` into the verdict, and `text.rs` prints that.
+//! Its only query is for the rows of a dual-primary conflict.
+//! `snapshot.rs` is the verdict for alerts and HTTP. `readiness/` has the checks of `baton doctor`, which also query the nodes
+//! and record tested fencing devices in the CIB.
 
 pub(crate) mod backlog;
 pub(crate) mod backups;

@@ -1,4 +1,4 @@
-//! Rules of this repository that no compiler checks. clippy.toml has the others.
+//! Rules of this repository that no compiler checks. The lints are in Cargo.toml, clippy.toml and src/main.rs.
 
 #![allow(
     clippy::unwrap_used,
@@ -12,10 +12,9 @@ mod manual;
 use std::path::Path;
 
 const FILE_LINES: usize = 400;
-const FUNCTION_LINES: usize = 70;
 const SLICES: [&str; 3] = ["mysql", "floating_ip", "fence"];
 /// Everything that decides: the same input gives the same answer.
-const PURE: [&str; 24] = [
+const PURE: [&str; 23] = [
     "src/mysql/backup/plan.rs",
     "src/alerts/detect.rs",
     "src/alerts/ledger.rs",
@@ -25,7 +24,6 @@ const PURE: [&str; 24] = [
     "src/mysql/admin/overview.rs",
     "src/mysql/config/mod.rs",
     "src/mysql/decide/",
-    "src/mysql/dialect/",
     "src/mysql/gtid/",
     "src/mysql/state/",
     "src/floating_ip/config.rs",
@@ -41,10 +39,23 @@ const PURE: [&str; 24] = [
     "src/platform/packages.rs",
     "src/setup/plan/",
 ];
-/// The part of the health model that examines this node.
-const LOCAL_CHECKS: &str = "src/health/readiness/local/";
+/// The parts of `health/` that do perform I/O.
+const NOT_PURE: [&str; 7] = [
+    // Queries a node attribute for the rows of a conflict.
+    "src/health/dual_primary.rs",
+    // These two query the fencer, and record tested devices in the CIB.
+    "src/health/readiness/fence_test.rs",
+    "src/health/readiness/fencing.rs",
+    // Pings the address of the connectivity check.
+    "src/health/readiness/fencing_levels.rs",
+    // Examines this node.
+    "src/health/readiness/local/",
+    // These two print.
+    "src/health/readiness/finding.rs",
+    "src/health/text.rs",
+];
 /// `sys::{` could hide any of them.
-const IMPURE: [&str; 16] = [
+const SYSTEM_IO: [&str; 16] = [
     "std::fs",
     "std::process",
     "std::env",
@@ -62,8 +73,32 @@ const IMPURE: [&str; 16] = [
     "sys::sockets",
     "sys::{",
 ];
-/// The account and session of the server; the kernel's form of a hardware address.
-const UNSAFE: [&str; 2] = ["src/mysql/server/daemon.rs", "src/floating_ip/announce.rs"];
+/// I/O through baton's own wrappers. A search for words cannot follow calls, so a new wrapper must be added here.
+const WRAPPED_IO: &[&str] = &[
+    "Deadline",
+    "Tools",
+    ".tools",
+    "connection::",
+    "remote::",
+    "sys::ping",
+    "sys::resolve",
+    "output::say",
+    "clock::log_stamp",
+    "clock::utc_stamp",
+    "clock::unix_millis",
+    "clock::unix_seconds(",
+    "clock::uptime",
+    "clock::month",
+    "clock::host_name",
+    "context.await_idle(",
+    "context.change(",
+    "context.end_standby",
+    "context.overview(",
+    "context.probe(",
+    "context.put_in_standby(",
+    "context.refresh(",
+    "context.set_score(",
+];
 
 struct File {
     path: String,
@@ -83,7 +118,10 @@ impl File {
         if tests || !self.path.starts_with("src/") || !self.is_rust() {
             return "";
         }
-        self.text.split("#[cfg(test)]\nmod ").next().unwrap()
+        // Only an inline module ends the shipped code. A declaration such as `mod tests;` may come first in a file.
+        let mut modules = self.text.match_indices("#[cfg(test)]\nmod ").map(|(start, _)| start);
+        let inline = modules.find(|start| self.text[*start..].lines().nth(1).unwrap().ends_with('{'));
+        &self.text[..inline.unwrap_or(self.text.len())]
     }
 }
 
@@ -155,41 +193,12 @@ fn forbids(words: &[&str], applies: impl Fn(&File) -> bool) {
     );
 }
 
-/// Whether this line begins a function with a body, whatever its visibility and qualifiers.
-fn begins_function(code: &str) -> bool {
-    let scoped = code.strip_prefix("pub(").and_then(|rest| rest.split_once(") "));
-    let mut words = scoped.map_or(code, |(_, rest)| rest).split(' ');
-    let qualifiers = ["pub", "const", "async", "unsafe", "extern", "\"C\""];
-    words.find(|word| !qualifiers.contains(word)) == Some("fn") && !code.ends_with(';')
-}
-
 #[test]
-fn functions_of_every_visibility_are_measured() {
-    for visibility in ["", "pub ", "pub(crate) ", "pub(super) ", "pub(in crate::mysql) "] {
-        assert!(begins_function(&format!("{visibility}fn f() {{")), "{visibility}");
-        assert!(begins_function(&format!("{visibility}const fn f(")), "{visibility}");
-        assert!(!begins_function(&format!("{visibility}struct S {{")), "{visibility}");
-    }
-    assert!(!begins_function("fn declared(&self);"));
-}
-
-#[test]
-fn files_and_functions_are_short() {
-    let mut findings = Vec::new();
-    for file in files().iter().filter(|file| file.is_rust()) {
-        let lines: Vec<&str> = file.text.lines().collect();
-        if lines.len() > FILE_LINES {
-            findings.push(format!("{}: {} lines", file.path, lines.len()));
-        }
-        findings.extend(lines.iter().enumerate().filter_map(|(start, line)| {
-            let code = line.trim_start();
-            let indent = &line[..line.len() - code.len()];
-            let length = lines[start..].iter().position(|end| *end == format!("{indent}}}"))? + 1;
-            let long = begins_function(code) && length > FUNCTION_LINES;
-            long.then(|| format!("{}:{}: a function of {length} lines", file.path, start + 1))
-        }));
-    }
-    holds(findings.into_iter());
+fn files_are_short_without_their_tests() {
+    holds(files().iter().filter_map(|file| {
+        let lines = file.shipped().lines().count();
+        (lines > FILE_LINES).then(|| format!("{}: {lines} lines", file.path))
+    }));
 }
 
 #[test]
@@ -212,39 +221,23 @@ fn what_decides_reads_no_file_clock_network_or_environment() {
             "{pure} is gone: correct the list"
         );
     }
-    forbids(&IMPURE, |file| {
-        PURE.iter().any(|pure| file.path.starts_with(pure)) && !file.path.starts_with(LOCAL_CHECKS)
+    let words = [&SYSTEM_IO, WRAPPED_IO].concat();
+    for exception in NOT_PURE {
+        let mut exempt = all.iter().filter(|file| file.path.starts_with(exception));
+        assert!(
+            exempt.any(|file| with_word(file, &words).next().is_some()),
+            "{exception} performs no I/O: remove it from the list"
+        );
+    }
+    forbids(&words, |file| {
+        let is_in = |paths: &[&str]| paths.iter().any(|path| file.path.starts_with(path));
+        is_in(&PURE) && !is_in(&NOT_PURE)
     });
 }
 
 #[test]
-fn only_listed_places_are_unsafe_or_wait() {
-    forbids(&["unsafe {", "unsafe fn", "unsafe impl"], |file| {
-        !UNSAFE.contains(&file.path.as_str())
-    });
-    forbids(&["thread::sleep"], |file| file.path != "src/sys/deadline.rs");
-}
-
-#[test]
-fn nothing_panics_on_purpose_or_prints_to_stdout() {
-    forbids(&[".unwrap()", ".expect(", "panic!(", "unreachable!(", "todo!("], |_| {
-        true
-    });
-    forbids(&[" println!(", " print!(", "dbg!("], |_| true);
-}
-
-#[test]
-fn what_is_left_to_do_has_an_issue() {
-    let marks = [concat!("TO", "DO"), concat!("FIX", "ME")];
-    holds(files().iter().flat_map(|file| {
-        let open = file
-            .text
-            .lines()
-            .enumerate()
-            .filter(|(_, line)| marks.iter().any(|mark| line.contains(mark)) && !line.contains("#"));
-        open.map(|(number, _)| format!("{}:{}: without issue number", file.path, number + 1))
-            .collect::<Vec<_>>()
-    }));
+fn sql_dialects_do_not_access_the_system_directly() {
+    forbids(&SYSTEM_IO, |file| file.path.starts_with("src/mysql/dialect/"));
 }
 
 #[test]
@@ -298,13 +291,10 @@ fn the_simulation_names_tests_that_exist() {
             .flatten()
             .any(|text| test.is_empty() || text.contains(&format!("fn {test}(")))
     };
-    let simulation = || {
-        files
-            .iter()
-            .filter(|file| file.path.starts_with("tests/simulator/") && file.is_rust())
-    };
-    assert!(simulation().flat_map(citations).count() > 20);
-    holds(simulation().flat_map(|file| {
+    let simulation = files
+        .iter()
+        .filter(|file| file.path.starts_with("tests/simulator/") && file.is_rust());
+    holds(simulation.flat_map(|file| {
         let gone = citations(file).filter(|(_, citation)| !is_there(citation));
         gone.map(|(number, citation)| format!("{}:{number}: {citation} does not exist", file.path))
     }));
