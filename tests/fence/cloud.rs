@@ -8,7 +8,7 @@ use support::server::SOON;
 use support::{bench, eventually};
 use tempfile::TempDir;
 
-use super::harness::{Ended, fence, power_timeout};
+use super::harness::{Ended, LONGEST_POWER_TIMEOUT, fence, power_timeout};
 
 struct Cloud {
     fake: Fake,
@@ -272,7 +272,7 @@ fn who_is_being_switched_off_does_not_shoot_back() {
                 },
             );
         });
-        let ended = cloud.ask("off", "102", "");
+        let ended = cloud.ask("off", "102", LONGEST_POWER_TIMEOUT);
         assert_eq!(ended.code(), 1);
         assert!(
             ended.stderr.contains("refusing to fence another node"),

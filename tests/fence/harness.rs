@@ -6,6 +6,7 @@ use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use assert_cmd::Command;
@@ -81,6 +82,9 @@ pub(crate) fn emulator_timeouts() -> String {
 pub(crate) fn power_timeout(seconds: u64) -> String {
     format!("power_timeout={}ms", scaled(Duration::from_secs(seconds)).as_millis())
 }
+
+/// The option for an error that must not be retried. An agent that retries it runs until the harness kills it, which fails the test.
+pub(crate) const LONGEST_POWER_TIMEOUT: &str = "power_timeout=3600";
 
 pub(crate) fn median(mut times: Vec<Duration>) -> Duration {
     times.sort();
@@ -184,14 +188,17 @@ impl Drop for Container {
 pub(crate) struct Engine {
     _directory: TempDir,
     pub(crate) socket: PathBuf,
+    pub(crate) first_request: Arc<OnceLock<Instant>>,
 }
 
 impl Engine {
     pub(crate) fn answering(status: &'static str, body: String) -> Engine {
         let engine = Engine::silent();
         let listener = UnixListener::bind(&engine.socket).unwrap();
+        let first_request = Arc::clone(&engine.first_request);
         std::thread::spawn(move || {
             for stream in listener.incoming() {
+                first_request.get_or_init(Instant::now);
                 let mut stream = stream.unwrap();
                 let mut buffer = [0; 4096];
                 let _ = stream.read(&mut buffer);
@@ -210,6 +217,7 @@ impl Engine {
         let directory = tempfile::tempdir().unwrap();
         Engine {
             socket: directory.path().join("docker.sock"),
+            first_request: Arc::default(),
             _directory: directory,
         }
     }

@@ -11,7 +11,7 @@ use support::wait::scaled;
 use support::{bench, eventually};
 use tempfile::TempDir;
 
-use super::harness::{Ended, fence, power_timeout};
+use super::harness::{Ended, LONGEST_POWER_TIMEOUT, fence, power_timeout};
 
 /// What the simulator runs for the node's power: `BOARD get power`, or `BOARD set power 0`. The node follows an order late,
 /// or never.
@@ -185,13 +185,14 @@ fn a_node_that_goes_off_late_is_off_then_and_one_that_does_not_is_not() {
 #[test]
 fn who_may_not_switch_switches_nothing() {
     let board = Board::start();
+    let unprivileged = format!("username=guest\nprivlvl=user\n{LONGEST_POWER_TIMEOUT}");
     // A failed login is retried until the timeout.
     let wrong_password = format!("password=wrong\n{}", power_timeout(3));
     let unknown_user = format!("username=nobody\n{}", power_timeout(3));
     for (more, word) in [
         (wrong_password.as_str(), "check ip, username, password and cipher"),
         (unknown_user.as_str(), "check ip, username, password and cipher"),
-        ("username=guest\nprivlvl=user", "check privlvl"),
+        (unprivileged.as_str(), "check privlvl"),
         ("plug=n1,n2", "must be a single node"),
         ("cipher=0", "1 or greater"),
     ] {

@@ -27,9 +27,9 @@ mod snmp_credentials;
 mod tls;
 
 use std::os::unix::net::UnixListener;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use harness::{Container, Engine, action, docker, fence, median, power_timeout};
+use harness::{Container, Engine, LONGEST_POWER_TIMEOUT, action, docker, fence, median, power_timeout};
 use support::server::SOON;
 use support::{bench, eventually, wait};
 
@@ -134,7 +134,7 @@ fn a_name_that_moves_while_it_is_switched_proves_nothing() {
 fn an_unknown_node_is_not_off_and_spares_the_known_one() {
     let node = Container::run(&[]);
     for word in ["status", "off", "on", "reboot"] {
-        let ended = action(word, "baton-fence-test-nobody", "");
+        let ended = action(word, "baton-fence-test-nobody", LONGEST_POWER_TIMEOUT);
         assert_eq!(ended.code(), 1, "{word}");
         assert!(ended.stderr.contains("has no container"), "{}", ended.stderr);
         bench::at_most(ended.took, Duration::from_secs(3));
@@ -235,13 +235,21 @@ fn monitor_and_diag_switch_nothing() {
 }
 
 #[test]
-fn delay_counts_before_off_only() {
-    let node = Container::run(&[]);
+fn delay_counts_before_off_and_reboot_only() {
+    // A real engine may take longer than the delay, and would hide that it is missing.
+    let time_to_first_request = |word: &str, delay: &str, code: i32| {
+        let state = r#"{"Status":"exited","Running":false,"Paused":false,"Restarting":false,"Pid":0}"#;
+        let engine = Engine::answering("200 OK", Engine::container(state));
+        let options = format!("docker_socket={}\ndelay={delay}", engine.socket.display());
+        let started = Instant::now();
+        assert_eq!(action(word, "db1", &options).code(), code, "{word}");
+        *engine.first_request.get().unwrap() - started
+    };
     // The harness would kill an agent that waited for this delay.
-    assert_eq!(action("status", &node.0, "delay=3600").code(), 0);
-    let off = action("off", &node.0, "delay=500ms");
-    assert_eq!(off.code(), 0);
-    wait::at_least(off.took, Duration::from_millis(500));
+    time_to_first_request("status", "3600", 2);
+    for word in ["off", "reboot"] {
+        wait::at_least(time_to_first_request(word, "500ms", 0), Duration::from_millis(500));
+    }
 }
 
 /// Also one that makes other agents call a node off without proof.

@@ -9,7 +9,7 @@ use support::bench;
 
 use super::board::{Asked, Board, Reply, reply};
 use super::emulator::{Emulator, NODES, ask_at, certificate};
-use super::harness::{Ended, power_timeout};
+use super::harness::{Ended, LONGEST_POWER_TIMEOUT, power_timeout};
 
 #[test]
 fn a_system_whose_state_follows_late_is_switched_and_others_are_left_alone() {
@@ -126,7 +126,11 @@ fn the_password_is_checked_and_comes_from_a_file_or_a_program() {
         format!("password_file={readable}"),
         String::new(),
     ] {
-        let ended = emulator.ask("off", NODES[0], &format!("username=admin\n{source}"));
+        let ended = emulator.ask(
+            "off",
+            NODES[0],
+            &format!("username=admin\n{source}\n{LONGEST_POWER_TIMEOUT}"),
+        );
         assert_eq!(ended.code(), 1, "{source}");
         bench::at_most(ended.took, Duration::from_secs(10));
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use support::bench;
 
-use super::harness::power_timeout;
+use super::harness::{LONGEST_POWER_TIMEOUT, power_timeout};
 use super::pdu::{Agent, CYBER_POWER, RPDU, RPDU2, TRIPP_LITE, TRIPP_LITE_LX, V1, V2, V3};
 
 #[test]
@@ -46,7 +46,7 @@ fn every_version_is_understood() {
         assert_eq!(pdu.ask("status", "1", &access).code(), 2, "{version}");
         assert_eq!(pdu.ask("on", "1", &access).code(), 0, "{version}");
         assert_eq!(pdu.ask("list", "", &access).stdout.lines().count(), 8, "{version}");
-        let wrong = pdu.ask("off", "9", &access);
+        let wrong = pdu.ask("off", "9", &format!("{access}\n{LONGEST_POWER_TIMEOUT}"));
         assert_eq!(wrong.code(), 1, "{version}");
         assert!(wrong.stderr.contains("has no such outlet"), "{}", wrong.stderr);
         bench::at_most(wrong.took, Duration::from_secs(5));
@@ -59,7 +59,7 @@ fn what_is_no_pdu_is_refused_in_every_version() {
     let agent = Agent::no_pdu();
     for access in [V1, V2, V3].map(|version| agent.access(version)) {
         for action in ["off", "reboot", "status", "monitor", "list"] {
-            let ended = agent.ask(action, "1", &access);
+            let ended = agent.ask(action, "1", &format!("{access}\n{LONGEST_POWER_TIMEOUT}"));
             assert_eq!(ended.code(), 1, "{action} {access}");
             assert!(
                 ended.stderr.contains("identifies itself as .1.3.6.1.4.1.8072"),

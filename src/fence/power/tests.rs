@@ -23,6 +23,8 @@ struct Fake {
     plugs: BTreeMap<&'static str, Scripts>,
     told: Vec<String>,
     on_stalls: bool,
+    /// The total time that stalled orders were allowed to take.
+    stalled_for: Duration,
     gives_up: bool,
     off_refused: u32,
     on_refused: u32,
@@ -37,6 +39,7 @@ impl Fake {
                 .collect(),
             told: Vec::new(),
             on_stalls: false,
+            stalled_for: Duration::ZERO,
             gives_up: false,
             off_refused: 0,
             on_refused: 0,
@@ -96,6 +99,7 @@ impl FenceDevice for Fake {
         }
         self.order(to.word(), plug);
         if to == On && self.on_stalls {
+            self.stalled_for += deadline.remaining();
             deadline.pause(deadline.remaining());
             return Err(deadline.timeout("on"));
         }
@@ -252,9 +256,8 @@ fn a_device_that_does_not_switch_on_holds_up_no_reboot() {
         power: Duration::from_secs(60),
         ..limits()
     };
-    let since = Instant::now();
     assert_eq!(reboot(&mut fake, &plugs(&["a", "b"]), &limits).unwrap().len(), 2);
-    support::bench::at_most(since.elapsed(), Duration::from_secs(20));
+    assert!(fake.stalled_for <= limits.exchange, "{:?}", fake.stalled_for);
 }
 
 /// Nobody else would order it: the node would stay off.
