@@ -316,10 +316,11 @@ mod tests {
 
     #[test]
     fn nobody_waits_for_a_time_after_the_deadline() {
-        let deadline = Deadline::after(Duration::from_secs(10));
-        let later = || Failure::Later(Duration::from_secs(60), Error::State("too many requests".to_owned()));
+        let deadline = Deadline::after(Duration::from_secs(60));
+        let later = || Failure::Later(Duration::from_secs(120), Error::State("too many requests".to_owned()));
         let result: Result<()> = patiently("it", deadline, |_| Err(later()));
         assert_eq!(result.unwrap_err().to_string(), "too many requests");
+        assert!(!deadline.expired(), "it waited until the deadline");
         support::bench::at_most(deadline.age(), Duration::from_secs(5));
     }
 }

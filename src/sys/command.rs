@@ -316,11 +316,23 @@ mod tests {
     #[test]
     fn a_program_that_hangs_is_killed_with_its_children() {
         let started = std::time::Instant::now();
-        let error = Command::new("/bin/sh")
-            .args(["-c", "sleep 60 & sleep 60"])
-            .run(Deadline::after(Duration::from_millis(50)))
-            .unwrap_err();
-        assert!(error.to_string().contains("did not finish within"), "{error}");
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let path = file.path().to_str().unwrap();
+        let command = Command::new("/bin/sh").args(["-c", "sleep 600 & echo $$ $! >\"$0\"; wait", path]);
+        let timeout = Duration::from_secs(20);
+        // On a busy machine, the shell may be killed before it has written the PIDs.
+        let mut limit = Duration::from_millis(50);
+        let pids = support::eventually("the PIDs of the shell and its child", timeout, || {
+            let error = command.run(Deadline::after(limit)).unwrap_err();
+            assert!(error.to_string().contains("did not finish within"), "{error}");
+            limit *= 2;
+            let text = std::fs::read_to_string(path).unwrap();
+            let (shell, child) = text.trim().split_once(' ')?;
+            Some([shell, child].map(|pid| pid.parse().unwrap()))
+        });
+        support::eventually("the exit of the shell and its child", timeout, || {
+            (pids.map(Process::find) == [None, None]).then_some(())
+        });
         support::bench::at_most(started.elapsed(), Duration::from_secs(5));
     }
 

@@ -98,5 +98,9 @@ fn stop_with_a_hanging_tool_still_proves_its_result_in_time() {
     let idle = Idle::new();
     let millis = TIMEOUT.as_millis().to_string();
     let hanging = idle.promotable().meta("timeout", &millis).stub("attrd_updater:hang");
-    hanging.run("stop").expect(0).within(TIMEOUT);
+    hanging
+        .run("stop")
+        .expect(0)
+        .logs("did not finish within")
+        .within(TIMEOUT);
 }

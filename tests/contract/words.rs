@@ -45,7 +45,9 @@ fn demoting_or_stopping_a_server_that_does_not_run_succeeds() {
 #[test]
 fn promoting_without_a_server_fails_at_once() {
     let idle = Idle::new();
-    let ended = idle.call().run("promote").expect(1).within(Duration::from_secs(2));
+    // The harness would kill an agent that waited for this timeout.
+    let call = idle.call().meta("timeout", "3600000");
+    let ended = call.run("promote").expect(1).within(Duration::from_secs(2));
     ended.says(&["promote failed", "no server is running"]);
 }
 

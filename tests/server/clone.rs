@@ -128,7 +128,11 @@ fn a_cluster_that_cannot_be_told_or_asked_neither_fails_a_monitor_nor_holds_up_a
         .expect(1)
         .says(&["read_only"]);
     let hanging = garbled("attrd_updater:hang").meta("timeout", "20000");
-    hanging.run("stop").expect(0).within(Duration::from_secs(19));
+    hanging
+        .run("stop")
+        .expect(0)
+        .logs("did not finish within")
+        .within(Duration::from_secs(19));
     assert_eq!(server.pid(), None);
     garbled("attrd_updater:garbage").run("monitor").expect(7);
 }

@@ -31,7 +31,7 @@ fn a_killed_server_is_not_running_and_keeps_what_is_committed() {
 fn stop_kills_a_frozen_server_at_once() {
     let server = Server::started();
     server.freeze();
-    server.call().run("stop").expect(0).within(SLACK);
+    server.call().run("stop").stops_without_timeout().within(SLACK);
     assert_eq!(server.pid(), None);
 }
 
@@ -50,7 +50,11 @@ fn a_frozen_server_whose_queue_is_full_fails_its_monitor_and_is_stopped() {
     let hung = server.call().param("hang_timeout", "1s").run("monitor").expect(1);
     hung.within(2 * Duration::from_secs(1) + SLACK)
         .says(&["does not respond"]);
-    server.call().run("stop").expect(0).within(Duration::from_secs(10));
+    server
+        .call()
+        .run("stop")
+        .stops_without_timeout()
+        .within(Duration::from_secs(10));
     assert_eq!(server.pid(), None);
 }
 
@@ -79,7 +83,7 @@ fn stop_kills_a_server_that_ignores_sigterm_before_its_timeout() {
     // SIGTERM comes first.
     support::wait::at_least(ended.took, Duration::from_secs(1));
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(9));
-    assert!(ended.stderr.contains("did not stop in time"), "{}", ended.stderr);
+    ended.logs(support::SHUTDOWN_TIMED_OUT);
 }
 
 #[test]
@@ -127,6 +131,8 @@ fn a_second_resource_on_the_same_data_is_refused(server: &Server) {
 fn a_wrong_account_is_not_taken_for_a_dead_server(server: &Server) {
     let stranger = server.call().param("admin_user", "nobody_knows");
     stranger.run("monitor").expect(0);
+    // The harness would kill an agent that retried until this timeout.
+    let stranger = stranger.meta("timeout", "3600000");
     let ended = stranger.run("start").expect(1).within(Duration::from_secs(5));
     ended.says(&["refuses the agent", "admin_user"]);
     assert!(server.pid().is_some());
@@ -331,7 +337,7 @@ fn a_frozen_primary_fails_its_monitor_in_time_and_demote_kills_it(server: &Serve
         Some("-INFINITY"),
         "a primary that hangs must not stay the best candidate"
     );
-    call.run("demote").expect(0).within(SLACK);
+    call.run("demote").expect(0).logs("suspended by SIGSTOP").within(SLACK);
     assert_eq!(server.pid(), None);
     call.run("monitor").expect(7);
 }

@@ -26,7 +26,11 @@ fn stop_ends_a_second_server_that_waits_for_the_data() {
     eventually("a second server that waits for the data", SOON, || {
         waits().then_some(())
     });
-    server.call().run("stop").expect(0).within(Duration::from_secs(15));
+    server
+        .call()
+        .run("stop")
+        .stops_without_timeout()
+        .within(Duration::from_secs(15));
     assert!(second.try_wait().unwrap().is_some(), "it goes on with the data");
 }
 
@@ -83,7 +87,11 @@ fn stop_ends_a_server_that_has_just_begun() {
         let mut beginning = Command::new(&command[0]);
         let mut beginning = beginning.args(&command[1..]).stderr(Stdio::null()).spawn().unwrap();
         eventually("a server with the data", SOON, || holds_data(&server).then_some(()));
-        let stopped = server.call().run("stop").expect(0).within(Duration::from_secs(20));
+        let stopped = server
+            .call()
+            .run("stop")
+            .stops_without_timeout()
+            .within(Duration::from_secs(20));
         assert!(beginning.try_wait().unwrap().is_some(), "{stopped:?}");
     }
 }
@@ -94,7 +102,11 @@ fn stop_ends_a_server_that_gets_the_data_from_the_first() {
     let server = Server::started();
     let mut second = recovering(&server);
     await_lock_request(&second);
-    server.call().run("stop").expect(0).within(Duration::from_secs(30));
+    server
+        .call()
+        .run("stop")
+        .stops_without_timeout()
+        .within(Duration::from_secs(30));
     assert!(second.try_wait().unwrap().is_some(), "it has the data");
 }
 

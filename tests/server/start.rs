@@ -88,7 +88,7 @@ fn an_option_that_the_server_does_not_know_ends_the_start_with_its_words() {
     call.run("start")
         .expect(1)
         .within(Duration::from_secs(15))
-        .says(&["no-such-option"]);
+        .says(&["the server exited during startup", "no-such-option"]);
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn a_port_that_is_taken_ends_the_start_with_the_words_of_the_server() {
         .run("start")
         .expect(1)
         .within(Duration::from_secs(15));
-    ended.says(&["[ERROR]", &server.port.to_string()]);
+    ended.says(&["the server exited during startup", "[ERROR]", &server.port.to_string()]);
     drop(taken);
 }
 

@@ -199,6 +199,7 @@ mod tests {
         spec.clients = vec!["0.0.0.0/0".parse().unwrap()];
         let nodes = with_rules(&[], &[]);
         let openings = Layout::new(&spec, &nodes, &[]).unwrap().openings("web2");
+        assert!(!openings.is_empty());
         assert!(openings.iter().all(|it| it.from.addr() == ip(11)));
     }
 

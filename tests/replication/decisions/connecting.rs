@@ -39,7 +39,10 @@ fn a_silent_name_server_holds_up_no_question_to_another_node(lab: &Lab) {
             .param("replication_ssl", ssl);
         monitor.run("monitor").warns(0, &[]).within(Duration::from_secs(5));
         let logged = std::fs::read_to_string(lab.log(N3)).unwrap();
-        assert!(logged.contains(&format!("looking up {name}")), "{logged}");
+        assert!(
+            logged.contains(&format!("gave up waiting for looking up {name}")),
+            "{logged}"
+        );
     }
     lab.set_etc(N3, "hosts", &format!("{} db.example\n", ADDRESSES[N1]));
     let known = lab.call(N3).param("node_addresses", "n1=db.example");

@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use nix::fcntl::{Flock, FlockArg};
 use tempfile::TempDir;
 
-pub use process::{Ended, run};
+pub use process::{Ended, SHUTDOWN_TIMED_OUT, run};
 pub use wait::eventually;
 
 /// The checkout.

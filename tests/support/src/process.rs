@@ -11,6 +11,9 @@ use crate::{bench, wait};
 /// No action of a test may take longer; one that does is killed and fails its test.
 const PATIENCE: Duration = Duration::from_secs(120);
 
+/// What a stop logs when the server has ignored SIGTERM.
+pub const SHUTDOWN_TIMED_OUT: &str = "did not stop in time";
+
 /// How a call ended, and what it cost.
 #[derive(Debug)]
 pub struct Ended {
@@ -61,7 +64,20 @@ impl Ended {
         self
     }
 
-    /// A bound that only `make bench` enforces.
+    #[track_caller]
+    pub fn logs(self, text: &str) -> Ended {
+        assert!(self.stderr.contains(text), "\"{text}\" is not logged: {self:#?}");
+        self
+    }
+
+    /// Checks that a stop succeeded without waiting for the shutdown to time out, after which it kills the server and succeeds too.
+    #[track_caller]
+    pub fn stops_without_timeout(self) -> Ended {
+        assert!(!self.stderr.contains(SHUTDOWN_TIMED_OUT), "{self:#?}");
+        self.expect(0)
+    }
+
+    /// An upper bound that only `make bench` enforces.
     #[track_caller]
     pub fn within(self, limit: Duration) -> Ended {
         bench::at_most(self.took, limit);

@@ -23,7 +23,7 @@ fn holdings_with(own: u64) -> GtidState {
 }
 
 #[test]
-fn an_election_of_five_nodes_with_ten_thousand_intervals_is_quick() {
+fn an_election_of_five_nodes_with_ten_thousand_intervals_is_proven() {
     let node = |index: usize| format!("n{index}");
     let written: Vec<(String, String)> = (1..=5)
         .filter(|index| *index != 2)
