@@ -56,11 +56,6 @@ fn theirs(server: &Server) -> Vec<String> {
     ]
 }
 
-/// Whether the agent sees a server on the data.
-fn holds_data(server: &Server) -> bool {
-    server.promotable().run("monitor").code != 7
-}
-
 /// It begins as soon as nobody else has the data.
 fn recovering(server: &Server) -> Child {
     let mut command = Command::new("python3");
@@ -71,7 +66,7 @@ fn recovering(server: &Server) -> Child {
 /// Waits until the process holds the lock on the data, or is blocked on it.
 fn await_lock_request(process: &Child) {
     let request = format!("WRITE {} ", process.id());
-    eventually("the lock request of the recovering server", SOON, || {
+    eventually("the lock request of the server", SOON, || {
         let locks = std::fs::read_to_string("/proc/locks").unwrap();
         locks.contains(&request).then_some(())
     });
@@ -86,7 +81,7 @@ fn stop_ends_a_server_that_has_just_begun() {
         let command = theirs(&server);
         let mut beginning = Command::new(&command[0]);
         let mut beginning = beginning.args(&command[1..]).stderr(Stdio::null()).spawn().unwrap();
-        eventually("a server with the data", SOON, || holds_data(&server).then_some(()));
+        await_lock_request(&beginning);
         let stopped = server
             .call()
             .run("stop")
