@@ -27,6 +27,8 @@ const BETWEEN_ROUNDS: Duration = Duration::from_millis(50);
 const QUERY_LIMIT: Duration = Duration::from_secs(120);
 /// ER_BAD_DB_ERROR and ER_NO_SUCH_TABLE.
 const MISSING: [u16; 2] = [1049, 1146];
+const MEMORY_TABLE: &str = "reading a MEMORY table on a restarted replica can break replication. Convert it to InnoDB on the \
+    primary: `baton doctor` prints the statement";
 
 /// What one server has, each with a description for people.
 type Items = BTreeMap<String, String>;
@@ -96,6 +98,13 @@ impl Comparison {
     }
 
     fn compare_table(&mut self, name: &TableName) -> Result<Verdict> {
+        // The first access after a restart logs a TRUNCATE, which is an errant transaction on a replica.
+        let in_memory = self
+            .servers
+            .ask(|connection| checksum::is_in_memory(connection, name))?;
+        if in_memory.contains(&true) {
+            return Ok(Verdict::NotCompared(MEMORY_TABLE.to_owned()));
+        }
         let columns = |connection: &mut Connection| {
             let table = read(connection, name)?;
             Ok(only(format!("{:?}", table.map(|layout| layout.table.columns))))

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Column, Table, identifier};
 use crate::error::Result;
-use crate::mysql::connection::{Connection, Row};
+use crate::mysql::connection::{Connection, Row, quote};
 
 const OF_APPLICATIONS: &str =
     "TABLE_SCHEMA NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys', 'baton')";
@@ -70,6 +70,16 @@ pub(crate) fn tables(connection: &mut Connection) -> Result<Vec<TableName>> {
          WHERE {OF_APPLICATIONS} AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED')"
     );
     Ok(by_table(connection, &query)?.into_keys().collect())
+}
+
+/// Whether this is a MEMORY table. The query does not open the table.
+pub(crate) fn is_in_memory(connection: &mut Connection, table: &TableName) -> Result<bool> {
+    let rows = connection.rows(&format!(
+        "SELECT ENGINE AS engine FROM information_schema.TABLES WHERE TABLE_SCHEMA={} AND TABLE_NAME={}",
+        quote(&table.schema),
+        quote(&table.name)
+    ))?;
+    Ok(rows.iter().any(|row| row.get(&["engine"]) == Some("MEMORY")))
 }
 
 /// For each table, a number that changes with the names, types, character sets or order of its columns.
