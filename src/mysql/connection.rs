@@ -4,6 +4,7 @@
 
 pub(crate) mod binlog;
 mod errors;
+mod relay;
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -11,6 +12,7 @@ use std::time::Duration;
 
 use mysql::prelude::Queryable;
 use mysql::{ClientIdentity, Conn, OptsBuilder, SslOpts, Value};
+use serde::{Deserialize, Serialize};
 
 use self::errors::{classify, silent, with_password_hint};
 use crate::error::{Error, Result};
@@ -105,11 +107,10 @@ pub(crate) fn quote(text: &str) -> String {
 }
 
 /// One row, columns by name, values as text.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Row(Vec<(String, Option<String>)>);
 
 impl Row {
-    #[cfg(test)]
     pub(crate) fn of(columns: &[(&str, Option<&str>)]) -> Row {
         let owned = |(name, value): &(&str, Option<&str>)| ((*name).to_owned(), value.map(str::to_owned));
         Row(columns.iter().map(owned).collect())
@@ -153,8 +154,13 @@ impl Row {
     }
 }
 
+enum Driver {
+    Direct(Conn),
+    Relayed(relay::Relay),
+}
+
 pub(crate) struct Connection {
-    driver: Conn,
+    driver: Driver,
     address: Address,
 }
 
@@ -199,7 +205,7 @@ impl Connection {
         // found. Twice, as connecting takes more than one answer.
         match within(limit * 2, move || Conn::new(options)) {
             Some(Ok(driver)) => Ok(Connection {
-                driver,
+                driver: Driver::Direct(driver),
                 address: address.clone(),
             }),
             Some(Err(error)) => Err(with_password_hint(classify(error, "connecting", address), login)),
@@ -207,16 +213,19 @@ impl Connection {
         }
     }
 
+    /// The server's ID of this session; 0 for that of another process.
     pub(crate) fn id(&self) -> u64 {
-        self.driver.connection_id().into()
+        match &self.driver {
+            Driver::Direct(driver) => driver.connection_id().into(),
+            Driver::Relayed(_) => 0,
+        }
     }
 
     /// Runs a statement that returns no rows.
     pub(crate) fn run(&mut self, statement: impl Into<Statement>) -> Result<()> {
         let statement = statement.into();
-        let address = &self.address;
-        let result = self.driver.query_drop(&statement.sql);
-        result.map_err(|error| match classify(error, &statement.shown, address) {
+        let result = self.query(&statement.sql, &statement.shown).map(drop);
+        result.map_err(|error| match error {
             Error::Sql {
                 statement: shown,
                 code,
@@ -231,9 +240,16 @@ impl Connection {
     }
 
     pub(crate) fn rows(&mut self, sql: &str) -> Result<Vec<Row>> {
-        let address = &self.address;
-        let rows: Vec<mysql::Row> = self.driver.query(sql).map_err(|error| classify(error, sql, address))?;
-        Ok(rows.into_iter().map(to_row).collect())
+        self.query(sql, sql)
+    }
+
+    fn query(&mut self, sql: &str, shown: &str) -> Result<Vec<Row>> {
+        match &mut self.driver {
+            Driver::Direct(driver) => driver
+                .query_map(sql, to_row)
+                .map_err(|error| classify(error, shown, &self.address)),
+            Driver::Relayed(relay) => relay.query(sql, shown, &self.address),
+        }
     }
 
     /// The only row of a query that always has one.

@@ -143,7 +143,10 @@ fn start(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome>
     reseed::files::check_whole(&config.datadir)?;
     server::launch::check_host(context, config)?;
     let _lock = server::owner::take(&config.datadir, &context.instance)?;
-    actions::start::run(&host.resource())
+    let outcome = actions::start::run(&host.resource())?;
+    // A promotion may come before the first monitor, and a primary needs the watcher's reserve session.
+    best_effort("start the crash watcher", watcher::ensure(context, config));
+    Ok(outcome)
 }
 
 fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome> {

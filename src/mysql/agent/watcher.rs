@@ -1,7 +1,8 @@
 //! The crash watcher: a process that sleeps until the server exits, and then withdraws this node's promotion score.
 //!
-//! The next monitor would do the same, so the watcher only saves the wait for it. It never talks to a server and never changes a
-//! role. It ends with the server or with Pacemaker, and `daemon::stop` and `daemon::kill` end it before they end the server.
+//! The next monitor would do the same, so the watcher only saves the wait for it. It never changes a role. On MySQL it also keeps
+//! the agent's reserve session. It ends with the server or with Pacemaker, and `daemon::stop` and `daemon::kill` end it before they
+//! end the server.
 
 use std::fs::File;
 use std::process::ExitCode;
@@ -10,7 +11,7 @@ use crate::cluster::configuration::Configuration;
 use crate::cluster::{Cluster, attribute_daemon};
 use crate::error::{Error, Result};
 use crate::mysql::config::{Config, PARAMS};
-use crate::mysql::server::{daemon, outdated, watched};
+use crate::mysql::server::{daemon, outdated, reserve, watched};
 use crate::mysql::state::Liveness;
 use crate::ocf::env::{Context, Env};
 use crate::ocf::log;
@@ -22,8 +23,8 @@ use crate::sys::process::Process;
 pub(crate) const ACTION: &str = "watch";
 const APPLET: &str = "mysql";
 
-/// Called by each monitor that finds the server working. Starts a missing watcher, and ends an outdated one, which the next
-/// monitor replaces.
+/// Called after a start, and by each monitor that finds the server working. Starts a missing watcher, and ends an outdated one,
+/// which the next monitor replaces.
 pub(crate) fn ensure(context: &Context, config: &Config) -> Result<()> {
     if !context.promotable || !log::for_pacemaker() {
         return Ok(());
@@ -57,7 +58,7 @@ fn exits(server: &Process) -> Result<(Exit, Exit)> {
     Ok((Exit::of(server)?, Exit::of(&pacemaker)?))
 }
 
-/// The watcher, in the environment of the monitor that started it.
+/// The watcher, in the environment of the action that started it.
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     match watch(&Env::from_process(), arguments) {
         Ok(()) => ExitCode::SUCCESS,
@@ -73,15 +74,17 @@ fn watch(env: &Env, arguments: &[String]) -> Result<()> {
     // Pacemaker kills the whole process group of an action that it cancels.
     nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
     nix::sys::prctl::set_name(c"baton-watcher").map_err(|errno| Error::os("naming the process", errno))?;
-    let datadir = Config::from(&Context::new(env.clone(), PARAMS)?)?.datadir;
-    let Some(_lock) = watched::claim(&datadir)? else {
+    let config = Config::from(&Context::new(env.clone(), PARAMS)?)?;
+    let Some(_lock) = watched::claim(&config.datadir)? else {
         return Ok(());
     };
-    let server = match daemon::find(&datadir)? {
+    let server = match daemon::find(&config.datadir)? {
         Liveness::Running(server) if arguments.contains(&label(&server)) => server,
         Liveness::Running(_) | Liveness::Absent => return Ok(()),
     };
     let (server_exit, pacemaker_exit) = exits(&server)?;
+    // A crash is reported even without the reserve session.
+    let _ = reserve::keep(config);
     if !server_exit.comes_before(&pacemaker_exit)? {
         return Ok(());
     }

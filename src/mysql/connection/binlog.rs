@@ -53,7 +53,10 @@ impl Connection {
                 request.with_flags(flags).with_use_gtid(true).with_sids(sids)
             }
         };
-        let stream = self.driver.get_binlog_stream(request);
+        let super::Driver::Direct(driver) = self.driver else {
+            return Err(Error::State("a relayed session cannot read the binary log".to_owned()));
+        };
+        let stream = driver.get_binlog_stream(request);
         Ok(Dump {
             stream: stream.map_err(|error| classify(error, DOING, &self.address))?,
             address: self.address,

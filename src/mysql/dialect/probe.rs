@@ -28,9 +28,12 @@ pub(crate) fn grant(code: u16) -> &'static str {
     }
 }
 
-/// Writes the row. Waits at most a second for locks.
+pub(crate) fn prepare(connection: &mut Connection) -> Result<()> {
+    connection.run(APART)
+}
+
+/// Writes the row in a prepared session. Waits at most a second for locks.
 pub(crate) fn write(connection: &mut Connection) -> Result<()> {
-    connection.run(APART)?;
     match connection.run(WRITE) {
         Err(Error::Sql { code, .. }) if NOT_THERE.contains(&code) => {
             CREATE.iter().try_for_each(|statement| connection.run(*statement))?;

@@ -1,4 +1,4 @@
-//! What the sessions that came over TCP are doing. The same for all server families.
+//! What the sessions are doing. The same for all server families.
 
 use std::time::Duration;
 
@@ -29,7 +29,20 @@ pub(crate) enum Activity {
     },
 }
 
-/// Each session with its client's port.
+/// Whether a commit has waited for its semi-sync acknowledgement since an earlier second.
+pub(crate) fn has_stalled_commit(connection: &mut Connection) -> Result<bool> {
+    let query =
+        "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%' AND TIME > 0";
+    Ok(!connection.rows(query)?.is_empty())
+}
+
+pub(crate) fn exceeds_max_connections(connection: &mut Connection) -> Result<bool> {
+    let connected = connection.row("SHOW GLOBAL STATUS LIKE 'Threads_connected'")?;
+    let allowed = connection.row("SELECT @@max_connections AS Value")?;
+    Ok(connected.number(&["Value"])? > allowed.number(&["Value"])?)
+}
+
+/// Each TCP session with its client's port.
 pub(crate) fn list(connection: &mut Connection) -> Result<Vec<(u16, Activity)>> {
     Ok(connection.rows(SESSIONS)?.iter().filter_map(session).collect())
 }

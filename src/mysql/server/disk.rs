@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use super::connect;
+use super::reserve::{self, Session};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::dialect;
@@ -59,8 +59,11 @@ fn directories<'a>(config: &'a Config, binlog_base: &'a str) -> impl Iterator<It
 /// # Errors
 /// When the agent cannot connect because of its own configuration.
 pub(crate) fn probe(config: &Config, limit: Duration) -> Result<Disk> {
-    let connection = connect::local_connection(config, limit);
-    let written = connection.and_then(|mut connection| dialect::probe::write(&mut connection));
+    let written = reserve::log_in(config, limit, dialect::probe::prepare).and_then(|session| match session {
+        Session::New(mut connection) => dialect::probe::write(&mut connection),
+        // No test is possible, but the commit that waits has been synced to the disk.
+        Session::Reserve(_) => Ok(()),
+    });
     match written {
         Ok(()) => Ok(Disk::Fine),
         Err(error @ (Error::Connection { .. } | Error::Silent { .. })) => Ok(Disk::Stuck(error.to_string())),

@@ -15,6 +15,7 @@ pub(super) mod outdated;
 pub(super) mod owner;
 mod plugins;
 pub(super) mod read_only;
+pub(super) mod reserve;
 pub(super) mod rotation;
 pub(super) mod row_changes;
 pub(super) mod salvage;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{connect, daemon, disk, outdated};
+use super::{connect, daemon, disk, outdated, reserve};
 use crate::error::{During, Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::state::{Answer, Liveness, Seen, Server};
@@ -24,7 +24,7 @@ pub(crate) fn local(config: &Config, limit: Duration) -> Result<Seen> {
 }
 
 fn answer(config: &Config, process: &Process, limit: Duration) -> Result<Answer> {
-    match connect::local(config, limit).and_then(|mut database| database.observe()) {
+    match reserve::database(config, limit).and_then(|mut database| database.observe()) {
         Ok(mut server) => {
             server.disk = disk::room(config, &server);
             server.outdated = outdated::setting(config, process, server.link.as_ref());

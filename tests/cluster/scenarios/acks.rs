@@ -3,12 +3,13 @@
 use lab::Fault::{Freeze, PowerOff, PowerOn};
 use lab::family::{Words, both};
 
+use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
 use super::{
-    FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_0, MYSQL_8_4,
-    Scenario, release, test,
+    DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_0,
+    MYSQL_8_4, MYSQL_9, Scenario, release, test,
 };
 use crate::script::Expect::{APrimary, NoFailover, Prints, Silence, Whole};
-use crate::script::Step::{self, Baton, Expect, Hit, Shell, Write};
+use crate::script::Step::{self, Baton, Expect, Hit, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
 
 /// In both directions, between the two nodes only.
@@ -16,6 +17,12 @@ const BLOCK_PORT: Words = both(
     "nft 'table inet site { \
      chain in { type filter hook input priority -10; ip saddr {primary} tcp dport 3306 drop; }; \
      chain out { type filter hook output priority -10; ip daddr {primary} tcp dport 3306 drop; }; }'",
+);
+
+/// The same on the primary, for all other nodes. The clients are on the gateway.
+const BLOCK_REPLICAS: Words = both(
+    "nft \"table inet site { chain out { type filter hook output priority -10; \
+     oifname eth0 ip daddr != $NET.1 tcp sport 3306 drop; oifname eth0 tcp dport 3306 drop; }; }\"",
 );
 
 /// The stalls that the primary has logged since `FORGET_STALLS`.
@@ -42,6 +49,28 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(NoFailover(3)),
             Shell(Replica, both("nft delete table inet site")),
             Expect(Whole),
+        ],
+    },
+    Scenario {
+        name: "grant-without-replica",
+        story: "an account statement waits for an acknowledgement while it holds the privilege lock: the primary continues alone",
+        runs: &[
+            test(MARIADB, 2),
+            test(MYSQL_9, 3),
+            release(MYSQL_8_0, 2),
+            release(MYSQL_8_4, 3),
+            release(DEBIAN_12, 2),
+        ],
+        bound: 6,
+        script: &[
+            NOTE_INCIDENTS,
+            Pause,
+            Shell(Primary, BLOCK_REPLICAS),
+            Sql(Primary, both("CREATE USER visitor; DROP USER visitor")),
+            Resume,
+            Expect(APrimary),
+            Shell(Primary, both("nft delete table inet site")),
+            NO_NEW_INCIDENT,
         ],
     },
     Scenario {

@@ -10,7 +10,7 @@ use crate::mysql::gtid::Position;
 use crate::mysql::node::{BackupNote, Database, LocalServer, Source};
 use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{
-    binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, stop_replication,
+    binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, reserve, stop_replication,
 };
 use crate::mysql::state::{Disk, Epoch, Liveness, LogEnd, Record, Seen, Server};
 use crate::ocf::log;
@@ -80,7 +80,7 @@ impl LocalServer for Host<'_> {
     }
 
     fn connect(&self) -> Result<Box<dyn Database>> {
-        let database = connect::local(self.config, self.patience.min(self.context.deadline.remaining()))?;
+        let database = reserve::database(self.config, self.patience.min(self.context.deadline.remaining()))?;
         Ok(database)
     }
 

@@ -17,10 +17,8 @@ pub(crate) const VARIABLES: &str = "SELECT VERSION() AS version, @@server_id AS 
     @@innodb_flush_log_at_trx_commit AS flush_log, @@rpl_semi_sync_master_wait_point AS wait_point, @@rpl_semi_sync_master_timeout AS timeout, @@rpl_semi_sync_master_wait_no_slave AS wait_no_replica";
 
 /// Counters of semi-synchronous replication. Not from the information schema: its tables of text are written to disk.
-pub(crate) const SEMI_SYNC_STATUS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN \
-    ('Rpl_semi_sync_master_clients', 'Rpl_semi_sync_master_wait_sessions', 'Rpl_semi_sync_master_status', \
-    'Rpl_semi_sync_master_yes_tx', 'Rpl_semi_sync_master_no_tx', \
-    'Rpl_semi_sync_slave_status')";
+/// With `WHERE`, the server would also count its grants, and wait for a `GRANT` that is not acknowledged yet.
+pub(crate) const SEMI_SYNC_STATUS: &str = "SHOW GLOBAL STATUS LIKE 'Rpl\\_semi\\_sync\\_%'";
 
 /// One row for every replica that is connected.
 pub(crate) const REPLICAS: &str = "SHOW SLAVE HOSTS";

@@ -9,6 +9,7 @@ mod read;
 mod semi_sync;
 mod source;
 mod two_way;
+mod variables;
 
 use std::time::Duration;
 
@@ -151,7 +152,7 @@ impl MySql {
     /// # Errors
     /// When none is.
     fn semi_sync(&mut self) -> Result<SemiSyncWords> {
-        let variables = self.connection.rows(read::VARIABLES)?;
+        let variables = variables::read(&mut self.connection)?;
         read::semi_sync_words(&Named(&variables)).ok_or_else(|| Error::State(Reason::NoSemiSync.to_string()))
     }
 
@@ -210,7 +211,7 @@ impl Database for MySql {
         // First what was received, then what was executed: so what is missing is never counted too low.
         let replica = self.replica_status()?;
         let sets = self.connection.row(read::SETS)?;
-        let variables = self.connection.rows(read::VARIABLES)?;
+        let variables = variables::read(&mut self.connection)?;
         let semi_sync = self.connection.rows(read::SEMI_SYNC_STATUS)?;
         let replicas = self.connection.rows("SHOW REPLICAS")?;
         let mut server = read::server(&variables, &sets, replica.as_ref(), &semi_sync, replicas.len())?;
@@ -226,7 +227,7 @@ impl Database for MySql {
     fn observe_as_peer(&mut self) -> Result<Server> {
         let replica = allowed(self.replica_status())?;
         let sets = self.connection.row(read::SETS)?;
-        let variables = self.connection.rows(read::VARIABLES)?;
+        let variables = variables::read(&mut self.connection)?;
         let semi_sync = self.connection.rows(read::SEMI_SYNC_STATUS)?;
         let mut server = read::server(&variables, &sets, replica.flatten().as_ref(), &semi_sync, 0)?;
         // A replica may already have executed a transaction that this primary has not confirmed yet. What a replica's own

@@ -7,14 +7,6 @@ use crate::mysql::dialect::status::{self, Named};
 use crate::mysql::gtid::mysql::{GtidSet, GtidState};
 use crate::mysql::state::{Disk, RelayLog, SemiSync, Server};
 
-/// Variables and what they are called in older versions. Asked for by name, so that one that a version does not have is
-/// no error.
-pub(crate) const VARIABLES: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'server_id', \
-    'server_uuid', 'read_only', 'super_read_only', 'gtid_mode', 'enforce_gtid_consistency', 'log_bin', 'log_bin_basename', \
-    'log_replica_updates', 'sync_binlog', 'sync_relay_log', \
-    'relay_log_recovery', 'innodb_flush_log_at_trx_commit') \
-    OR Variable_name LIKE 'rpl\\_semi\\_sync\\_%'";
-
 /// Long sets would be cut off among the variables. First what is being committed: it may only be counted twice.
 pub(crate) const SETS: &str = "SELECT @@GLOBAL.gtid_owned AS gtid_owned, @@GLOBAL.gtid_executed AS gtid_executed, \
     @@GLOBAL.gtid_purged AS gtid_purged";
