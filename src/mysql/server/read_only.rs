@@ -3,9 +3,11 @@
 
 use std::time::Duration;
 
-use super::connect;
+use super::reserve::{self, Session};
 use crate::error::{During, Error, Result};
 use crate::mysql::config::Config;
+use crate::mysql::dialect;
+use crate::mysql::node::Database;
 use crate::sys::deadline::Deadline;
 
 /// How long running commits may wait for their acknowledgement before their sessions are ended. Each leaves an unconfirmed
@@ -13,14 +15,16 @@ use crate::sys::deadline::Deadline;
 const GRACE: Duration = Duration::from_millis(300);
 /// How often sessions are ended: new ones may connect.
 const ROUND: Duration = Duration::from_millis(50);
+/// How long an unacknowledged account statement may block the login. Waiting longer would only delay the successor.
+const BLOCKED_LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns once the server accepts no more writes.
 ///
 /// # Errors
 /// When it still does at the deadline.
 pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<()> {
-    let mut closer = connect::local(config, deadline.remaining())?;
-    let mut killer = connect::local(config, deadline.remaining())?;
+    let mut closer = log_in(config, deadline)?;
+    let mut killer = log_in(config, deadline)?;
     closer.run_events(false)?;
     let session = closer.session();
     let limit = deadline.remaining();
@@ -41,4 +45,14 @@ pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<()> 
         Ok(result) => result.during("making the server read-only"),
         Err(_) => Err(Error::State("making the server read-only: internal error".to_owned())),
     }
+}
+
+fn log_in(config: &Config, deadline: Deadline) -> Result<Box<dyn Database + Send>> {
+    let waiting_for = "a login that an unacknowledged commit blocks";
+    deadline.within(BLOCKED_LOGIN_TIMEOUT).poll(waiting_for, ROUND, || {
+        match reserve::log_in(config, deadline.remaining(), |_| Ok(()))? {
+            Session::New(connection) => dialect::database(connection).map(Some),
+            Session::Reserve(_) => Ok(None),
+        }
+    })
 }
