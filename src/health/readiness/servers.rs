@@ -110,19 +110,26 @@ fn wrong_clock(node: &str, ahead_ms: i128, own_name: &str) -> Option<Finding> {
 
 fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
     tables.first()?;
-    let named = || tables.iter().take(NAMED);
-    let names: Vec<String> = named().map(ToString::to_string).collect();
+    let names: Vec<String> = tables.iter().take(NAMED).map(ToString::to_string).collect();
     let more = match tables.len().saturating_sub(NAMED) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    let text = format!(
-        "these tables are not crash-safe, so their rows may differ between nodes after a crash: {}{more}. Run this on \
-         the primary, {place}:",
+    let mut text = format!(
+        "these tables are not crash-safe, so their rows may differ between nodes after a crash: {}{more}.",
         names.join(", ")
     );
+    let mut convertible = Vec::from_iter(tables);
+    if tables.iter().any(|table| table.engine == "MERGE") {
+        text += " Converting a MyISAM table breaks a MERGE table that includes it: first replace the MERGE tables with views.";
+        convertible.retain(|table| !["MERGE", "MyISAM"].contains(&table.engine));
+    }
+    if convertible.is_empty() {
+        return Some(Finding::degraded(Code::UnsafeTables, text).on(place));
+    }
+    text += &format!(" Run this on the primary, {place}:");
     let convert = |table: &Table| format!("ALTER TABLE {} ENGINE=InnoDB", table.quoted());
-    let statements: Vec<String> = named().map(convert).collect();
+    let statements: Vec<String> = convertible.into_iter().take(NAMED).map(convert).collect();
     let next = typed(&[client.to_owned(), "--execute".to_owned(), statements.join("; ")]);
     Some(Finding::degraded(Code::UnsafeTables, text).on(place).next(next))
 }
@@ -156,6 +163,21 @@ mod tests {
             found.trouble.problem.contains("61 s behind the clock of n1"),
             "{found:?}"
         );
+    }
+
+    #[test]
+    fn possible_members_of_a_merge_table_are_not_converted() {
+        let tables = ["MyISAM", "MERGE", "Aria"].map(|engine| Table {
+            schema: "shop".to_owned(),
+            name: engine.to_owned(),
+            engine,
+        });
+        let next = |tables| at_risk(tables, "mariadb", "n1").unwrap().trouble.next;
+        assert_eq!(
+            next(&tables).unwrap(),
+            "mariadb --execute 'ALTER TABLE `shop`.`Aria` ENGINE=InnoDB'"
+        );
+        assert_eq!(next(&tables[..2]), None);
     }
 
     #[test]

@@ -12,7 +12,13 @@ use crate::mysql::dialect::table::{self, identifier};
 const LISTING: Duration = Duration::from_secs(60);
 
 /// The files of storage engines that do not recover what was written last, or do not roll it back.
-const ENGINES: [(&str, &str); 4] = [("MYI", "MyISAM"), ("MAI", "Aria"), ("ARZ", "ARCHIVE"), ("CSV", "CSV")];
+const ENGINES: [(&str, &str); 5] = [
+    ("MYI", "MyISAM"),
+    ("MRG", "MERGE"),
+    ("MAI", "Aria"),
+    ("ARZ", "ARCHIVE"),
+    ("CSV", "CSV"),
+];
 /// Schemas of the server's own.
 const SYSTEM: [&str; 5] = ["mysql", "sys", "performance_schema", "information_schema", "baton"];
 

@@ -301,7 +301,7 @@ fn tables(settings: &ServerSettings) -> Vec<String> {
         (
             &tables.not_crash_safe,
             "Tables of MyISAM and similar engines can lose committed rows in a crash",
-            "ENGINE=InnoDB",
+            "ENGINE=InnoDB (first replace any MERGE table with a view)",
         ),
         (
             &tables.keyless,
