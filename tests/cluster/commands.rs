@@ -2,13 +2,13 @@
 //! and half of them find a replica that has not executed all that it received.
 
 use lab::Fault::{self, Freeze, Kill, PowerOff};
+use lab::Random;
 use lab::family::{Words, both};
 
 use crate::scenarios::{RESTART_DATABASE, Scenario};
 use crate::script::Expect::APrimary;
 use crate::script::Step::{self, Cluster, Expect, Hit, Sql, Type, Write};
 use crate::script::Who::{Primary, Replica, Successor};
-use crate::soak::Random;
 use crate::statements::{HOLD_APPLIER, RESTART_IN_ORDER, typed};
 
 /// What is typed, and a little later what puts it back.
@@ -125,11 +125,6 @@ const COMMANDS: &[Command] = &[
 const FAULTS: [Fault; 3] = [Kill, Freeze, PowerOff];
 /// A command and a failover, and replicas that wait for each other.
 const BOUND: u64 = 30;
-
-/// All names, in order.
-pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    COMMANDS.iter().map(|command| command.name)
-}
 
 /// Any of the commands, at any moment. A scenario lives as long as the program.
 pub(crate) fn any(random: &mut Random) -> &'static Scenario {

@@ -59,6 +59,15 @@ impl Run<'_> {
             Expect::Answers(who, question, answer) => self.answers(expect, self.cast.node(who), question, answer),
             Expect::Prints(who, command, words) => self.prints(expect, self.cast.node(who), command, words),
             Expect::Verdict(words) => self.await_that(expect, || self.all_say(words)),
+            Expect::Off(who) => self.await_that(expect, || self.is_off(self.cast.node(who))),
+            Expect::FullRound => {
+                let application = self
+                    .fixture
+                    .application
+                    .as_ref()
+                    .ok_or("the cluster has no production workload")?;
+                self.await_that(expect, || application.require_full_round(self.clients_started))
+            }
             Expect::Whole => {
                 self.replicating()?;
                 self.fixture.whole().map(drop)
@@ -151,6 +160,14 @@ impl Run<'_> {
             bound: limit,
         });
         Ok(())
+    }
+
+    fn is_off(&self, node: Node) -> Result<()> {
+        if self.fixture.lab.init(node).is_ok() {
+            return Err(format!("{node} is running"));
+        }
+        let offline = format!("crm_mon --one-shot | grep 'OFFLINE: .* {node} '");
+        self.fixture.lab.exec_anywhere(&["sh", "-c", &offline]).map(drop)
     }
 
     fn silent(&self, time: Duration) -> Result<()> {

@@ -3,12 +3,15 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use lab::contents::Scope;
 use lab::install::Image;
+use lab::production::{self, Application, Workload};
 use lab::screen::{Screen, pause};
-use lab::sql::{self, Account};
+use lab::sql::{self, Account, Endpoint};
 use lab::timeline::{self, Entry, Mark};
 use lab::writer::{self, IDENTITIES, Pace};
 use lab::{Lab, Node, Result, health, verify};
+use support::wait::scaled;
 
 use crate::baseline::Baseline;
 use crate::report::Report;
@@ -53,6 +56,8 @@ pub(crate) struct Fixture<'a> {
     primary: Option<Node>,
     /// Otherwise the harness types what an administrator would: the nodes have no systemd, or an old release.
     pub(crate) heals_itself: bool,
+    /// The production workload, if the cluster has it. Its clients run in every scenario, beside the counting ones.
+    pub(crate) application: Option<Application>,
 }
 
 impl<'a> Fixture<'a> {
@@ -73,7 +78,27 @@ impl<'a> Fixture<'a> {
         Ok(fixture)
     }
 
-    /// The same on servers that are running, with the baton that the first one has, and more options.
+    /// Starts new servers, gives the first one the production workload's settings and data, and runs `baton setup`.
+    pub(crate) fn in_production(screen: &'a Screen, lab: &'a Lab, workload: Workload) -> Result<Fixture<'a>> {
+        screen.step("starting the servers");
+        lab.start_servers(Image::Preinstalled)?;
+        screen.step("loading the production workload");
+        let (service, settings) = (lab.family().client(), workload.settings());
+        let configure = format!("cat >/etc/mysql/{service}.conf.d/production.cnf <<'END'\n{settings}END");
+        lab.shell(
+            Node::FIRST,
+            &format!("{NO_DNS}\n{configure}\nsystemctl restart {service}"),
+        )?;
+        sql::make_administrator(lab)?;
+        let local = Endpoint::at("127.0.0.1").seen_from(lab, Node::FIRST);
+        let server = local.connect(Account::Administrator, scaled(WHOLE));
+        workload.load(&mut server.map_err(|error| error.to_string())?)?;
+        let mut fixture = Fixture::set_up_with(screen, lab, "")?;
+        fixture.application = Some(Application::new(workload));
+        Ok(fixture)
+    }
+
+    /// Runs setup on servers that are running, with the baton that the first one has, and more options.
     pub(crate) fn set_up_with(screen: &'a Screen, lab: &'a Lab, options: &str) -> Result<Fixture<'a>> {
         for node in lab.nodes() {
             lab.shell(node, NO_DNS)?;
@@ -110,6 +135,7 @@ impl<'a> Fixture<'a> {
             next_writer: 0,
             primary: None,
             heals_itself: lab.shell(Node::FIRST, HEALS_ITSELF).is_ok(),
+            application: None,
         };
         let primary = fixture.whole()?;
         let last: u32 = sql::ask(&mut sql::visit(lab, primary, Account::App)?, primary, LAST_WRITER)?;
@@ -127,6 +153,33 @@ impl<'a> Fixture<'a> {
             }
             view.left_over(self.lab).map_or(Ok(primary), Err)
         })
+    }
+
+    /// Waits until the production workload's event has nothing left to write.
+    pub(crate) fn await_idle_workload(&self, limit: Duration) -> Result<()> {
+        self.screen.wait("waiting for the workload's event", limit, || {
+            let primary = health::behind_address(self.lab)?;
+            production::require_idle(&mut sql::visit(self.lab, primary, Account::Store)?)
+        })
+    }
+
+    /// Compares all servers with each other, and with the production workload's ledger. The clients must be stopped.
+    fn check_data(&self, limit: Duration) -> Result<()> {
+        let Some(application) = &self.application else {
+            return verify::catch_up(self.lab, Scope::Schema("app"), limit);
+        };
+        self.await_idle_workload(limit)?;
+        verify::catch_up(self.lab, Scope::Server, limit)?;
+        application.check(&mut sql::visit(self.lab, Node::FIRST, Account::Store)?)
+    }
+
+    /// Prints the ledger's totals. Fails if some kind of request has never succeeded since then.
+    pub(crate) fn summarize_workload(&self, since: Instant) -> Result<()> {
+        let Some(application) = &self.application else {
+            return Ok(());
+        };
+        self.screen.say(&application.summary());
+        application.require_full_round(since)
     }
 
     /// Runs a scenario as a test.
@@ -164,7 +217,7 @@ impl<'a> Fixture<'a> {
                 Err(problem) => problems.push(problem),
             }
         }
-        problems.extend(verify::catch_up(self.lab, limit).err());
+        problems.extend(self.check_data(limit).err());
         if problems.is_empty() {
             problems.extend(baseline.require_unchanged(self.lab).err());
         }

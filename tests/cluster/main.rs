@@ -8,12 +8,14 @@ mod bench;
 mod by_example;
 mod checks;
 mod commands;
+mod degraded;
 mod demo;
 mod expect;
 mod fixture;
 mod ipv6;
 mod options;
 mod prediction;
+mod production;
 mod report;
 mod run;
 mod scenarios;
@@ -57,6 +59,10 @@ fn run(screen: &Screen, options: &Options) -> Result<bool> {
         Purpose::Demo => demo::run(screen, &lab, options),
         Purpose::Bench => bench::run(screen, &lab, options),
         Purpose::Soak => soak::run(screen, &lab, options),
+        Purpose::Production => {
+            let outcome = production::run(screen, &lab, options.workload(&lab));
+            outcome.inspect_err(|problem| screen.say(problem)).is_ok()
+        }
     };
     if options.keep || lab::wants_to_keep() || (options.purpose == Purpose::Soak && !passed) {
         screen.say("the lab is kept: `vagrant/lab status` shows it, `vagrant/lab down` removes it");

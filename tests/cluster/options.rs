@@ -1,7 +1,11 @@
 //! The command line of everything but the tests, whose command line is libtest's.
 
+use std::time::UNIX_EPOCH;
+
 use clap::Parser;
+use clap::builder::RangedU64ValueParser;
 use lab::Lab;
+use lab::production::Workload;
 
 use crate::fixture::Timing;
 use crate::scenarios::{self, Scenario};
@@ -14,10 +18,12 @@ pub(crate) enum Purpose {
     Bench,
     /// Run scenarios and administrators' commands in random order
     Soak,
+    /// Take the production workload through a crash, a switchover and a rebuild
+    Production,
 }
 
 impl Purpose {
-    pub(crate) const WORDS: [&str; 3] = ["demo", "bench", "soak"];
+    pub(crate) const WORDS: [&str; 4] = ["demo", "bench", "soak", "production"];
 }
 
 /// Runs scenarios in the lab that LAB_NAME, LAB_SUBNET, LAB_FLAVOUR and LAB_SIZE describe.
@@ -39,12 +45,27 @@ pub(crate) struct Options {
     /// For soak: the number of scenarios, and of commands
     #[arg(long, default_value_t = 100)]
     pub(crate) faults: usize,
-    /// For soak: repeats the order of an earlier run
-    #[arg(long)]
-    pub(crate) seed: Option<u64>,
+    /// For soak and production: repeats the data and the order of an earlier run
+    #[arg(long, default_value_t = any_seed(), hide_default_value = true)]
+    pub(crate) seed: u64,
+    /// For soak and production: the size of the database
+    #[arg(long, default_value_t = Workload::SMALL, value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
+    pub(crate) megabytes: usize,
+}
+
+fn any_seed() -> u64 {
+    UNIX_EPOCH.elapsed().map_or(0, |since| u64::from(since.subsec_micros()))
 }
 
 impl Options {
+    pub(crate) fn workload(&self, lab: &Lab) -> Workload {
+        Workload {
+            family: lab.family(),
+            seed: self.seed,
+            megabytes: self.megabytes,
+        }
+    }
+
     /// Those that were named, or else all that suit the lab.
     pub(crate) fn scenarios(&self, lab: &Lab) -> Vec<&'static Scenario> {
         if !self.named.is_empty() {

@@ -73,6 +73,10 @@ impl Run<'_> {
         let status = status(self.fixture.lab, primary)?;
         let what = format!("baton status predicts: {}", status["summary"][1]);
         self.steps.push(Entry::of_script(self.mark(), Instant::now(), &what));
+        // This prediction is about the loss of the node. A node whose server fails keeps its vote.
+        if matches!(fault, Fault::Kill | Fault::Freeze) && what.contains("would lose quorum") {
+            return Ok(());
+        }
         // An old release makes no typed prediction.
         let failover = &status["failover"];
         if let Some(outcome) = failover["outcome"].as_str().filter(|_| !is_in_flux(&status)) {

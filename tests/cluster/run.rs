@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use lab::family::Words;
+use lab::production::Clients;
 use lab::screen::pause;
 use lab::sql::{self, Account, Endpoint};
 use lab::timeline::{Entry, Mark};
@@ -31,6 +32,9 @@ pub(crate) struct Run<'s> {
     pub(super) cast: Cast,
     pub(super) witness: Witness,
     pub(super) writers: Writers,
+    /// Those of the production workload, unless they pause.
+    clients: Option<Clients>,
+    pub(super) clients_started: Instant,
     /// When the step before began.
     pub(super) before: Instant,
     mark: Mark,
@@ -105,6 +109,8 @@ impl<'s> Run<'s> {
             cast: Cast::with(primary, fixture.lab.shape().nodes),
             witness: Witness::start(fixture.lab),
             writers,
+            clients_started: Instant::now(),
+            clients: start_clients(fixture),
             before: Instant::now(),
             mark: Mark::now(),
             measured: false,
@@ -169,8 +175,8 @@ impl<'s> Run<'s> {
         let fill = |words: Words| self.cast.fill(words.of(lab.family()));
         match step {
             Step::Write(seconds) => pause(Duration::from_secs(seconds)),
-            Step::Pause => self.writers.pause(),
-            Step::Resume => self.writers.resume(),
+            Step::Pause => self.pause_clients()?,
+            Step::Resume => self.resume_clients(),
             Step::Hit(who, fault) => {
                 if !matches!(fault, Fault::ShutDown | Fault::PowerOn) {
                     self.hit.push(at(who));
@@ -231,6 +237,21 @@ impl<'s> Run<'s> {
             Step::Expect(expect) => self.expect(expect)?,
         }
         Ok(())
+    }
+
+    fn pause_clients(&mut self) -> Result<()> {
+        self.writers.pause();
+        if let Some(clients) = self.clients.take() {
+            drop(clients);
+            self.fixture.await_idle_workload(STATEMENTS)?;
+        }
+        Ok(())
+    }
+
+    fn resume_clients(&mut self) {
+        self.writers.resume();
+        self.clients_started = Instant::now();
+        self.clients = self.clients.take().or_else(|| start_clients(self.fixture));
     }
 
     fn open_known_sessions(&mut self, node: Node) -> Result<()> {
@@ -322,4 +343,8 @@ impl<'s> Run<'s> {
         self.witness.watch(node, Endpoint::at("127.0.0.1").seen_from(lab, node));
         self.writers.add(Endpoint::at(&lab.vip()).seen_from(lab, node));
     }
+}
+
+fn start_clients(fixture: &Fixture<'_>) -> Option<Clients> {
+    Some(fixture.application.as_ref()?.start(&Endpoint::at(&fixture.lab.vip())))
 }

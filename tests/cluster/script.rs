@@ -102,6 +102,10 @@ pub(crate) enum Expect {
     Prints(Who, &'static str, &'static [Words]),
     /// `baton status --json` gives the same verdict on all nodes, at last, and has all of these words on each.
     Verdict(&'static [&'static str]),
+    /// The node has no power, and Pacemaker knows that.
+    Off(Who),
+    /// Every kind of request of the production workload has succeeded since the clients started or resumed.
+    FullRound,
     /// One primary, everybody follows it, and the cluster remembers no failure.
     Whole,
 }
@@ -208,6 +212,8 @@ impl Expect {
             Expect::Answers(who, _, answer) => format!("waiting for {} to answer {answer}", cast.node(who)),
             Expect::Prints(who, command, _) => format!("waiting for what `{command}` prints on {}", cast.node(who)),
             Expect::Verdict(_) => "waiting for the same verdict on all nodes".to_owned(),
+            Expect::Off(who) => format!("waiting until {} is fenced", cast.node(who)),
+            Expect::FullRound => "waiting for a full round of the production workload".to_owned(),
             Expect::Whole => "waiting for a healthy cluster".to_owned(),
         }
     }

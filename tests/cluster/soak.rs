@@ -1,49 +1,75 @@
-//! Scenarios in random order, and between them what administrators type, for as long as one likes. Stops at the first violation.
+//! Faults in random order under the production workload, with administrators' commands between them. Stops at the first violation.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use lab::screen::{Colour, Screen};
-use lab::{Lab, Result};
+use lab::{Lab, Random, Result};
 
-use crate::commands;
 use crate::fixture::{Fixture, Timing};
 use crate::options::Options;
 use crate::report::{self, Report};
-use crate::scenarios;
+use crate::scenarios::Scenario;
+use crate::{commands, degraded};
+
+/// In one of this many faults, the node stays off while further faults and commands follow.
+const DEGRADED_INTERVAL: usize = 4;
 
 pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> bool {
-    let (faults, seed) = (options.faults, options.seed.unwrap_or_else(any_seed));
-    let title = format!("{faults} scenarios in random order, seed {seed}");
+    let (faults, seed, shape) = (options.faults, options.seed, lab.shape());
+    let title = format!("{shape}: {faults} faults in random order, seed {seed}");
     screen.say(&screen.paint(Colour::Bold, &title));
     let mut reports = Vec::new();
-    let outcome = run_all(screen, lab, options, Random(seed), &mut reports);
+    let outcome = run_all(screen, lab, options, &mut reports);
     table(screen, &reports);
     if let Err(problem) = &outcome {
         screen.say(&screen.paint(Colour::Red, problem));
-        screen.say(&format!("again: `make soak FAULTS={faults} SEED={seed}`"));
+        screen.say(&format!(
+            "again: `make soak LAB_FLAVOUR={} LAB_SIZE={} FAULTS={faults} SEED={seed} MEGABYTES={}`",
+            shape.flavour.name(),
+            shape.nodes,
+            options.megabytes
+        ));
     }
     outcome.is_ok()
 }
 
-fn run_all(screen: &Screen, lab: &Lab, options: &Options, mut random: Random, reports: &mut Vec<Report>) -> Result<()> {
-    let mut fixture = Fixture::set_up(screen, lab, Timing::Default)?;
-    let mut left = Vec::new();
-    // The administrators' commands are written for a single primary.
-    let count = if lab.is_dual_primary() {
-        options.faults
-    } else {
-        2 * options.faults
-    };
-    for number in 1..=count {
-        // Every scenario once, before one comes again.
+fn plan(lab: &Lab, options: &Options) -> Result<Vec<&'static Scenario>> {
+    let mut suitable = options.scenarios(lab);
+    if options.named.is_empty() && !lab.is_dual_primary() {
+        suitable.retain(|scenario| scenario.suits_production());
+    }
+    if suitable.is_empty() {
+        return Err(format!("no scenario suits {}", lab.shape()));
+    }
+    let (mut random, mut plan, mut left) = (Random::new(options.seed), Vec::new(), Vec::new());
+    for number in 1..=options.faults {
+        // Every scenario runs once before any repeats.
         if left.is_empty() {
-            left = options.scenarios(lab);
+            left.clone_from(&suitable);
         }
-        let scenario = match number % 2 {
-            0 if !lab.is_dual_primary() => commands::any(&mut random),
-            _ if left.is_empty() => return Err(format!("no scenario suits {}", lab.shape())),
-            _ => left.swap_remove(random.below(left.len())),
-        };
+        if number % DEGRADED_INTERVAL == 0 && !lab.is_dual_primary() {
+            plan.push(degraded::any(&mut random));
+        } else {
+            plan.push(left.swap_remove(random.below(left.len())));
+        }
+        // The administrators' commands are written for a single primary.
+        if !lab.is_dual_primary() {
+            plan.push(commands::any(&mut random));
+        }
+    }
+    Ok(plan)
+}
+
+fn run_all(screen: &Screen, lab: &Lab, options: &Options, reports: &mut Vec<Report>) -> Result<()> {
+    let (plan, began) = (plan(lab, options)?, Instant::now());
+    // The production workload changes the schema online, which needs a single primary.
+    let mut fixture = if lab.is_dual_primary() {
+        Fixture::set_up(screen, lab, Timing::Default)?
+    } else {
+        Fixture::in_production(screen, lab, options.workload(lab))?
+    };
+    for (scenario, number) in plan.into_iter().zip(1..) {
         let broke = |what: String| {
             screen.say(&lab.save_logs(scenario.name));
             format!("scenario {number}, {}: {what}", scenario.name)
@@ -60,7 +86,7 @@ fn run_all(screen: &Screen, lab: &Lab, options: &Options, mut random: Random, re
             return Err(broke(broken.join("; ")));
         }
     }
-    Ok(())
+    fixture.summarize_workload(began)
 }
 
 /// A line for each scenario that ran.
@@ -80,11 +106,9 @@ fn table(screen: &Screen, reports: &[Report]) {
     ];
     screen.say("");
     screen.say(&screen.paint(Colour::Bold, &row(head)));
-    for name in scenarios::all().map(|scenario| scenario.name).chain(commands::names()) {
+    for name in BTreeSet::from_iter(reports.iter().map(|report| report.scenario.name)) {
         let runs: Vec<&Report> = reports.iter().filter(|report| report.scenario.name == name).collect();
-        if !runs.is_empty() {
-            screen.say(&row(summary(name, &runs).each_ref().map(String::as_str)));
-        }
+        screen.say(&row(summary(name, &runs).each_ref().map(String::as_str)));
     }
 }
 
@@ -104,28 +128,4 @@ fn summary(name: &str, runs: &[&Report]) -> [String; 7] {
         shown(report::median(&gaps)),
         shown(gaps.last().copied()),
     ]
-}
-
-fn any_seed() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    since.map_or(0, |since| u64::from(since.subsec_micros()))
-}
-
-/// The same seed gives the same order, on every machine: SplitMix64.
-pub(crate) struct Random(u64);
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ (mixed >> 31)
-    }
-
-    /// A number from 0 on, below the limit.
-    pub(crate) fn below(&mut self, limit: usize) -> usize {
-        let limit = u64::try_from(limit).unwrap_or(u64::MAX).max(1);
-        usize::try_from(self.next() % limit).unwrap_or(0)
-    }
 }

@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 
+use lab::production::Workload;
 use lab::screen::Screen;
 use lab::{Flavour, Lab, Result, Shape, Slot};
 use libtest_mimic::{Arguments, Trial};
@@ -9,7 +10,7 @@ use libtest_mimic::{Arguments, Trial};
 use crate::checks::CHECKS;
 use crate::fixture::{Fixture, Timing};
 use crate::scenarios::{self, Scenario, Tier};
-use crate::{by_example, upgrades};
+use crate::{by_example, production, upgrades};
 
 pub(crate) fn run() -> ExitCode {
     let mut tests = Vec::new();
@@ -22,6 +23,17 @@ pub(crate) fn run() -> ExitCode {
             let name = format!("{shape}::{}", scenario.name);
             tests.push(trial(name, tier, move |name| on_shared_cluster(name, shape, scenario)));
         }
+    }
+    for flavour in [Flavour::Trixie, Flavour::Sid] {
+        let shape = Shape::new(flavour, 2);
+        let workload = Workload {
+            family: flavour.family(),
+            seed: 1,
+            megabytes: Workload::SMALL,
+        };
+        tests.push(trial(format!("production::{shape}"), Tier::Test, move |name| {
+            in_own_lab(name, shape, |screen, lab| production::run(screen, lab, workload))
+        }));
     }
     let three = |flavour| Shape::new(flavour, 3);
     tests.push(trial("crm_examples".to_owned(), Tier::Test, move |name| {

@@ -5,6 +5,7 @@
 
 #![allow(
     clippy::unwrap_used,
+    clippy::expect_used,
     clippy::disallowed_methods,
     reason = "helpers of tests may panic and start programs"
 )]
@@ -18,6 +19,7 @@ mod hooks;
 mod mount;
 mod ocft;
 mod others;
+mod production;
 mod readers;
 mod roles;
 mod socket_lock;

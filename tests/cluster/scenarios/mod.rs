@@ -1,7 +1,7 @@
 //! The fault scenarios, as data: what goes wrong, and what must happen then. A new one is one entry in the file of its topic.
 //!
 //! Besides what its script expects, every scenario ends with the same checks: all nodes are back and replicate; every
-//! acknowledged write is on every node, and all tables have the same checksums; two servers were never writable together; and
+//! acknowledged write is on every node, and all servers have the same contents; two servers were never writable together; and
 //! the CIB and the server settings are as before. A node that was hit may be quarantined for commits that were never
 //! acknowledged; then it is rebuilt.
 
@@ -65,7 +65,7 @@ pub(crate) struct Scenario {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tier {
-    /// `make test`.
+    /// CI: `make test-cluster`, or `make test` if tests/run names it.
     Test,
     /// `make release-check`.
     Release,
@@ -92,6 +92,19 @@ impl Scenario {
 
     pub(crate) fn needs_default_timing(&self) -> bool {
         timing::SCENARIOS.iter().any(|scenario| scenario.name == self.name)
+    }
+
+    pub(crate) fn suits_production(&self) -> bool {
+        match self.name {
+            // Doctor rightly objects to the workload's MEMORY table.
+            "doctor" => false,
+            // These scripts log in while commits wait, which the workload's account changes prevent on MySQL.
+            "ten-crashes" | "replica-ahead-after-crash" => false,
+            // It adds rows outside the binary log, and the workload has a size parameter instead.
+            "pair-rebuild-of-2-gb" => false,
+            // Backups cannot archive the workload's large row.
+            name => backup::SCENARIOS.iter().all(|scenario| scenario.name != name),
+        }
     }
 
     /// Whether it is tested on so many nodes, with this family of servers.
@@ -146,8 +159,8 @@ const TOPICS: &[&[Scenario]] = &[
 ];
 
 /// A node that was fenced boots again; while this is off, it does so only when the script says so.
-const FENCED_NODES_STAY_OFF: Step = Cluster("crm_attribute --name stonith-action --update off");
-const FENCED_NODES_REBOOT: Step = Cluster("crm_attribute --name stonith-action --delete");
+pub(crate) const FENCED_NODES_STAY_OFF: Step = Cluster("crm_attribute --name stonith-action --update off");
+pub(crate) const FENCED_NODES_REBOOT: Step = Cluster("crm_attribute --name stonith-action --delete");
 
 /// Fencing begins only after so many seconds, as a management board's may take.
 const SLOW_FENCING: Step = Cluster("crm_resource --resource fence --set-parameter delay --parameter-value 6");

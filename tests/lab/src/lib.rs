@@ -1,5 +1,5 @@
 //! Drives the cluster lab (`vagrant/lab`) for the fault scenarios, the setup tests and the benchmarks: one driver, one counting
-//! client and one loss check.
+//! client, one production workload, and checks of the data that do not rely on baton.
 
 #![allow(
     clippy::disallowed_methods,
@@ -7,6 +7,7 @@
 )]
 
 pub mod application;
+pub mod contents;
 mod driver;
 pub mod family;
 pub mod health;
@@ -17,6 +18,8 @@ pub mod install;
 #[path = "../../../src/cluster/timeline.rs"]
 mod marks;
 mod node;
+pub mod production;
+mod random;
 pub mod screen;
 mod shape;
 mod slot;
@@ -27,11 +30,22 @@ pub mod writer;
 
 pub use driver::{Lab, output, program};
 pub use node::{Fault, Node};
+pub use random::Random;
 pub use shape::{Flavour, Shape, Topology};
 pub use slot::Slot;
 
 /// An error is a sentence for a person: nothing here acts on its kind.
 pub type Result<T> = std::result::Result<T, String>;
+
+/// Turns findings into an error that shows the first few.
+fn require_none(title: &str, findings: &[String]) -> Result<()> {
+    const MAX_SHOWN: usize = 10;
+    if findings.is_empty() {
+        return Ok(());
+    }
+    let shown = findings[..findings.len().min(MAX_SHOWN)].join("\n    ");
+    Err(format!("{title} ({}):\n    {shown}", findings.len()))
+}
 
 fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())

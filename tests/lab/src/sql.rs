@@ -18,6 +18,8 @@ pub const APP: &str = "CREATE DATABASE IF NOT EXISTS app; CREATE USER IF NOT EXI
 #[derive(Debug, Clone, Copy)]
 pub enum Account {
     App,
+    /// The clients of the production workload.
+    Store,
     /// May do everything, from everywhere.
     Administrator,
 }
@@ -27,6 +29,7 @@ impl Account {
     pub fn login(self) -> (&'static str, &'static str) {
         match self {
             Account::App => ("app", "app"),
+            Account::Store => ("store", "store"),
             Account::Administrator => ("root", "administrator"),
         }
     }
@@ -78,7 +81,7 @@ impl Endpoint {
             .read_timeout(Some(limit))
             .write_timeout(Some(limit))
             // Known beforehand, so that connecting does not ask for it.
-            .max_allowed_packet(Some(1 << 24))
+            .max_allowed_packet(Some(1 << 30))
             .stmt_cache_size(Some(0));
         let Some((lab, node)) = &self.client else {
             return Conn::new(options);

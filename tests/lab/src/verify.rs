@@ -6,6 +6,7 @@ use std::time::Duration;
 use mysql::prelude::Queryable;
 use support::wait::{self, scaled};
 
+use crate::contents::{Contents, Scope};
 use crate::family::POSITION;
 use crate::sql::{self, Account, Endpoint};
 use crate::writer::{Acknowledged, Key};
@@ -23,13 +24,13 @@ pub struct Verdict {
     pub missing: Vec<(Node, usize)>,
 }
 
-/// Waits until all nodes have the same position and the same rows. Nobody may write meanwhile.
+/// Waits until all nodes have the same position and the same contents. Nobody may write meanwhile.
 ///
 /// The positions alone do not show that: a commit that awaits an acknowledgement is in the primary's binary log and on the replicas
 /// before it is visible on the primary.
-pub fn catch_up(lab: &Lab, limit: Duration) -> Result<()> {
+pub fn catch_up(lab: &Lab, scope: Scope, limit: Duration) -> Result<()> {
     wait::until("waiting until the replicas have caught up", limit, || {
-        positions_equal(lab).and_then(|()| tables_equal(lab))
+        positions_equal(lab).and_then(|()| contents_equal(lab, scope))
     })
 }
 
@@ -63,28 +64,18 @@ pub fn verify(lab: &Lab, acknowledged: &[Acknowledged]) -> Result<Verdict> {
     })
 }
 
-/// Every row of the applications is the same on every node. Nobody may write meanwhile.
-fn tables_equal(lab: &Lab) -> Result<()> {
-    let first = checksums(lab, Node::FIRST)?;
+fn contents_equal(lab: &Lab, scope: Scope) -> Result<()> {
+    let read = |node: Node| {
+        let server = Endpoint::at(&lab.address(node)).connect(Account::Administrator, scaled(READ_TIMEOUT));
+        let server = server.map_err(|error| format!("{node}: {error}"))?;
+        Contents::read(server, lab.family(), scope).map_err(|problem| format!("{node}: {problem}"))
+    };
+    let first = read(Node::FIRST)?;
     for node in lab.nodes().skip(1) {
-        let own = checksums(lab, node)?;
-        if own != first {
-            return Err(format!(
-                "tables differ: {} has {first:?}, {node} has {own:?}",
-                Node::FIRST
-            ));
-        }
+        let compared = first.require_equal(&read(node)?);
+        compared.map_err(|problem| format!("{} and {node}: {problem}", Node::FIRST))?;
     }
     Ok(())
-}
-
-fn checksums(lab: &Lab, node: Node) -> Result<Vec<(String, Option<u64>)>> {
-    let ask = || {
-        let mut connection = Endpoint::at(&lab.address(node)).connect(Account::App, scaled(READ_TIMEOUT))?;
-        let tables: Vec<String> = connection.query("SHOW TABLES FROM app")?;
-        connection.query(format!("CHECKSUM TABLE app.{}", tables.join(", app.")))
-    };
-    ask().map_err(|error| format!("{node}: {error}"))
 }
 
 fn positions_equal(lab: &Lab) -> Result<()> {
