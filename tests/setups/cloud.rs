@@ -204,7 +204,7 @@ fn an_ec2_cluster_is_checked_and_changes_from_an_elastic_ip_to_a_route() {
     assert_eq!(ec2.holders("192.168.100.1"), ["n1", "n1"]);
     assert_eq!(ec2.holders("192.168.100.2"), ["n2", "n2"]);
     nodes.write_through("192.168.100.1", "n1");
-    nodes.until("n1", "! baton doctor | grep Critical");
+    nodes.until("n1", "baton doctor || test $? = 1");
     ec2.call("deny ec2:ReplaceRoute");
     nodes.fails(
         "baton doctor",
@@ -277,19 +277,20 @@ fn a_hetzner_cluster_is_rolled_back_set_up_extended_and_removed() {
     nodes.run_on_n1("crm configure show fence-n3 | grep n3:103 && baton switchover n3 --yes");
     nodes.wait_for_vip_on("n3");
     assert_eq!(fake.world().addresses[&vip].owner, Some(103));
-    nodes.run_on_n1("baton remove n2 --yes && ! crm configure show fence-n2 && ! ssh n2 ls /etc/baton/cloud.token");
+    nodes
+        .run_on_n1("baton remove n2 --yes && ! crm configure show fence-n2 && ssh n2 test ! -e /etc/baton/cloud.token");
 
     // Doctor finds a wrong ID, and setup corrects it.
     nodes.run_on_n1("crm_resource --resource fence-n3 --set-parameter pcmk_host_map --parameter-value n3:102");
     nodes.fails("baton doctor", "it would power off server 102, but n3 is server 103");
     nodes.run_on_n1(&format!("baton setup n1 n3 --address $VIP --provider hetzner {YES}"));
-    nodes.until("n1", "! baton doctor | grep Critical");
+    nodes.until("n1", "baton doctor || test $? = 1");
 
     nodes.run_on_n1("baton switchover n1 --yes");
     nodes.wait_for_vip_on("n1");
     nodes.run_on_n1("baton remove --all --yes");
     nodes.write_through(&vip, "n1");
-    nodes.run_on_n1("! ls /etc/baton/cloud.token && ! ssh n3 ls /etc/baton/cloud.token");
+    nodes.run_on_n1("! ls /etc/baton/cloud.token && ssh n3 test ! -e /etc/baton/cloud.token");
 }
 
 #[test]

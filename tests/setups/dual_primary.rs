@@ -138,7 +138,10 @@ fn check_history(nodes: &Nodes) {
         "n1",
         "crm_attribute --name baton-db-incidents --query | grep server-failed",
     );
-    nodes.until("n1", "! crm_mon --output-as=xml | grep '<failure '");
+    nodes.until(
+        "n1",
+        "crm_mon --output-as=xml >/tmp/status && ! grep '<failure ' /tmp/status",
+    );
     let history = nodes.run_on("n2", "baton history");
     // The reason depends on whether a monitor was connected at the moment of the crash.
     assert!(history.contains("n1  the server failed: the server "), "{history}");

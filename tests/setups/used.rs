@@ -33,7 +33,9 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     used.check_after_removal();
 }
 
+/// In CI, the production workload takes a used MySQL server through setup, a switchover and `baton verify`.
 #[test]
+#[ignore = "release check"]
 fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
     let used = Used::start(Nodes::start(2, Flavour::Sid), TABLES);
     let nodes = &used.nodes;

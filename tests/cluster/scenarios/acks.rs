@@ -9,7 +9,7 @@ use super::{
     MYSQL_8_4, MYSQL_9, Scenario, release, test,
 };
 use crate::script::Expect::{APrimary, NoFailover, Prints, Silence, Whole};
-use crate::script::Step::{self, Baton, Expect, Hit, Pause, Resume, Shell, Sql, Write};
+use crate::script::Step::{self, Baton, Expect, Hit, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
 
 /// In both directions, between the two nodes only.
@@ -36,7 +36,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "replication-port-blocked",
         story: "a firewall drops port 3306 between the nodes, and clients retry: the primary continues alone",
-        runs: &[test(MARIADB, 2), release(MYSQL_8_0, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
         bound: 3,
         script: &[
             Shell(Replica, BLOCK_PORT),
@@ -61,13 +61,16 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             release(MYSQL_8_4, 3),
             release(DEBIAN_12, 2),
         ],
-        bound: 6,
+        bound: 10,
         script: &[
             NOTE_INCIDENTS,
-            Pause,
             Shell(Primary, BLOCK_REPLICAS),
             Sql(Primary, both("CREATE USER visitor; DROP USER visitor")),
-            Resume,
+            Expect(Prints(
+                Primary,
+                "baton status",
+                &[both("has fallen back to asynchronous")],
+            )),
             Expect(APrimary),
             Shell(Primary, both("nft delete table inet site")),
             NO_NEW_INCIDENT,

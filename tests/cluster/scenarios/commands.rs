@@ -60,7 +60,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "baton-switchover",
         story: "an administrator looks, moves the primary there and back, and reads what happened",
-        runs: &[test(MARIADB, 2), test(MYSQL_9, 3), release(MYSQL_8_4, 3)],
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 3), release(MYSQL_8_4, 3)],
         bound: 5,
         script: &[
             Expect(Prints(
@@ -92,7 +92,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("fine {replica} True {replica} exit status 0")],
             )),
             Expect(Prints(Primary, WATCH, &[both("2 exit status 0")])),
-            Cluster("! cibadmin --query --scope constraints | grep cli-"),
+            Cluster("cibadmin --query --scope constraints >/tmp/constraints && ! grep cli- /tmp/constraints"),
             // As its unit does when the node shuts down.
             Baton(Replica, "handover"),
             Expect(NewPrimary),
@@ -117,7 +117,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(APrimary),
             Expect(Whole),
             // Nothing goes on to prefer a node.
-            Cluster("! attrd_updater --query --all --name master-db | grep 900000"),
+            Cluster("attrd_updater --query --all --name master-db >/tmp/scores && ! grep 900000 /tmp/scores"),
         ],
     },
     Scenario {

@@ -19,7 +19,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         story: "SIGKILL to the primary's server",
         runs: &[
             test(MARIADB, 2),
-            test(MYSQL_9, 3),
+            release(MYSQL_9, 3),
             release(MYSQL_8_4, 3),
             release(MARIADB, 3),
             release(MYSQL_8_0, 2),
@@ -48,9 +48,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         name: "power-off",
         story: "the primary's node loses power",
         runs: &[
-            test(MYSQL_9, 3),
+            release(MYSQL_9, 3),
             release(MYSQL_8_4, 3),
-            release(MARIADB, 2),
+            test(MARIADB, 2),
             release(MARIADB, 3),
             release(MYSQL_8_0, 2),
             release(DEBIAN_12, 2),

@@ -5,7 +5,7 @@
 
 use lab::family::{Family, Words, both};
 
-use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, Scenario, release};
+use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, Scenario, release, test};
 use crate::script::Expect::{NewPrimary, PrimaryOn, Says, Whole};
 use crate::script::Step::{Baton, CleanUp, Cluster, Expect, In, Measure, Move, Shell, Write};
 use crate::script::Who::{Primary, Replica};
@@ -16,6 +16,9 @@ pub(super) const ONTO_SMALL_DISK: Words = both(
      mount -t tmpfs -o size=${size}m,mode=755,uid=mysql,gid=mysql tmpfs /mnt && \
      cp --archive /var/lib/mysql/. /mnt/ && mount --bind /mnt /var/lib/mysql",
 );
+/// Room for what the clients write before the fault.
+const ENLARGE_DISK: Words =
+    both("mount -o remount,size=$(($(df --block-size=1M --output=size /mnt | tail -1) + 400))m /mnt");
 const FILL_DISK: Words = both("cat /dev/zero >/var/lib/mysql/filler || test -s /var/lib/mysql/filler");
 const MAKE_ROOM: Words = both("rm /var/lib/mysql/filler");
 /// What was there before comes back, and is behind.
@@ -35,11 +38,12 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "disk-full",
         story: "the primary's disk is full",
-        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
+        runs: &[test(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 12,
         script: &[
             KEEP_REPLICA_AWAY,
             Shell(Replica, ONTO_SMALL_DISK),
+            Shell(Replica, ENLARGE_DISK),
             LET_REPLICA_COME,
             Expect(Whole),
             Move(Replica),

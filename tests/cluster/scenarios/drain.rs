@@ -45,7 +45,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Drained(Replica, "standby {replica} --yes"),
             Expect(APrimary),
             Baton(Replica, "unstandby {replica}"),
-            Cluster("! nft list chain inet baton_hold input && ! ssh {replica} nft list chain inet baton_hold input"),
+            Cluster("! nft list chain inet baton_hold input && ssh {replica} ! nft list chain inet baton_hold input"),
         ],
     },
     Scenario {

@@ -3,7 +3,7 @@
 use lab::Fault::Cut;
 use lab::family::both;
 
-use super::{MARIADB, Scenario, release};
+use super::{MARIADB, Scenario, release, test};
 use crate::script::Expect::{NewPrimary, Prints};
 use crate::script::Step::{CleanUp, Cluster, Expect, Hit, Inside, Write};
 use crate::script::Who::Primary;
@@ -12,7 +12,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "primary-cut",
         story: "the primary's cable is pulled: the other two fence it",
-        runs: &[release(MARIADB, 3)],
+        runs: &[test(MARIADB, 3)],
         bound: 8,
         script: &[Hit(Primary, Cut), Expect(NewPrimary)],
     },

@@ -1,6 +1,6 @@
 //! Which node may become primary.
 
-use lab::Fault::Kill;
+use lab::Fault::{Kill, PowerOff};
 use lab::family::{Words, both};
 
 use super::{MARIADB, MYSQL_9, Scenario, release, test};
@@ -10,9 +10,9 @@ use crate::script::Who::{Primary, Replica, Sibling};
 
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "promotion-chosen",
-    story: "one replica is excluded from promotion, then preferred, and the primary's server is killed",
+    story: "one replica is excluded from promotion, then preferred, and the primary's node loses power",
     runs: &[test(MYSQL_9, 3), release(MARIADB, 3)],
-    bound: 5,
+    bound: 12,
     script: &[
         Expect(Prints(
             Replica,
@@ -28,7 +28,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
         )),
         Baton(Primary, "promotion {sibling} prefer"),
         Expect(Verdict(&[r#""successors":["{sibling}"]"#, r#""primary":"{primary}""#])),
-        Hit(Primary, Kill),
+        Hit(Primary, PowerOff),
         Expect(PrimaryOn(Sibling)),
         Baton(Sibling, "promotion {sibling} normal"),
     ],
