@@ -18,7 +18,7 @@ MANUAL  := mdbook=$$(tests/setup mdbook) && PATH=$$mdbook:$$PATH packaging/manua
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
-.PHONY: help build check reference manual audit msrv test demo bench bench-availability soak install stage packages release release-check test-machines clean $(BINARY)
+.PHONY: help build check lint reference manual audit msrv test test-cluster demo bench bench-production bench-availability soak install stage packages release release-check test-machines clean $(BINARY)
 
 help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -35,6 +35,9 @@ $(NOTICES): $(BINARY) Cargo.lock packaging/notices
 check: ## quick checks without a cluster: format, lints, licences, unit and contract tests; installs missing tools
 	tests/run check
 
+lint: ## run rustfmt, clippy, shellcheck, the type checker and the licence check; installs missing tools
+	tests/run lint
+
 reference: ## regenerate the command, parameter and JSON references in docs/
 	UPDATE=1 cargo test --bins cli::reference
 
@@ -50,10 +53,13 @@ MSRV = $(shell sed -nE 's/^rust-version = "(.*)"/\1.0/p' Cargo.toml | cut -d . -
 msrv: ## check that baton compiles with the rust-version of Cargo.toml; installs that toolchain if missing
 	toolchain=$$(tests/setup rust $(MSRV)) && PATH=$$toolchain:$$PATH cargo check --locked --target-dir target/msrv
 
-test: ## run the test suite, including tests on real clusters; installs missing tools
+test: ## run the quick tests, with real failovers on a MariaDB pair: about ten minutes; installs missing tools
 	tests/run test
 
-release-check: ## run the tests that `make test` omits; records the results of each commit, and resumes after an interruption
+test-cluster: ## run the other tests of CI: every feature on real clusters, and MySQL; installs missing tools
+	tests/run test-cluster
+
+release-check: ## run the tests that CI omits; records the results of each commit, and resumes after an interruption
 	tests/run release-check
 
 # Earlier names of the release check, and of its parts.
@@ -74,7 +80,7 @@ TIMED := test(cost) | test(/^(fence::power|sys::(command|http|resolve)|cloud::te
 	| binary(=contract) | binary(=fence) | binary(=netns) | binary(=server) \
 	| (binary(=replication) & test(/^(received|failover|decisions::connecting)::/)) | test(a_server_is_added_and_another_one_leaves)
 
-bench bench-availability soak: export BATON_BINARY = $(abspath $(BINARY))
+bench bench-availability bench-production soak: export BATON_BINARY = $(abspath $(BINARY))
 bench: ## measure throughput against other setups, client downtime for each fault, and the agents' overhead
 	tests/setup bench
 	$(MAKE) --no-print-directory packages
@@ -84,6 +90,7 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	tests/rebuild-speed
 	tests/bench/dual-primary
 	failed=0; $(MAKE) --no-print-directory bench-availability || failed=1; \
+	$(MAKE) --no-print-directory bench-production || failed=1; \
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
 	tests/bench/run && exit $$failed
 
@@ -95,10 +102,19 @@ bench-availability: ## the part of `make bench` that measures how long each faul
 	LAB_FLAVOUR=$$flavour LAB_SIZE=$$size cargo test --quiet --test cluster -- bench --timing default || failed=1; done; done; \
 	exit $$failed
 
-soak: ## inject FAULTS=n random faults and as many admin commands (SEED=s repeats a run); keeps the lab if a guarantee is violated
-	tests/setup
+FLAVOURS = $(or $(LAB_FLAVOUR),trixie sid)
+bench-production: ## the part of `make bench` that takes MEGABYTES=2000 of the production workload through a crash, a switchover and a rebuild
+	tests/setup demo
 	$(BUILD)
-	cargo test --quiet --test cluster -- soak --faults $(or $(FAULTS),100) $(SEED:%=--seed %) $(ARGS)
+	for flavour in $(FLAVOURS); do LAB_FLAVOUR=$$flavour LAB_SIZE=2 TIMEOUT_FACTOR=$(or $(TIMEOUT_FACTOR),10) \
+	cargo test --quiet --test cluster -- production --megabytes $(or $(MEGABYTES),2000) --seed $(or $(SEED),1) || exit; done
+
+soak: ## inject FAULTS=25 random faults and as many admin commands, on 2 and 3 nodes of each server; keeps the lab if a guarantee is violated
+	tests/setup demo
+	$(BUILD)
+	for flavour in $(FLAVOURS); do for size in $(or $(LAB_SIZE),$(if $(filter dual-primary,$(LAB_TOPOLOGY)),2,2 3)); do \
+	LAB_FLAVOUR=$$flavour LAB_SIZE=$$size cargo test --quiet --test cluster -- soak --faults $(or $(FAULTS),25) \
+	$(SEED:%=--seed %) $(MEGABYTES:%=--megabytes %) $(ARGS) || exit; done; done
 
 # A cluster calls these programs at any moment, also while they are replaced. `install` alone removes a file and writes it
 # anew, so each gets a name that nobody calls and is renamed: $(call put,MODE,FILES,DIRECTORY), $(call link,NAME).

@@ -1,4 +1,4 @@
-//! What the agent decides, whatever the server is: `make test` runs this on MariaDB, `make release-check` on MySQL too.
+//! What the agent decides, whatever the server is: CI runs this on MariaDB, `make release-check` on MySQL too.
 
 mod ackers;
 mod connecting;
