@@ -14,6 +14,7 @@ use crate::load::Load;
 fn rows_in_the_way_are_replaced() {
     let lab = Lab::serving();
     check(&lab, a_row_that_was_inserted_on_a_replica_first_is_replaced_under_load);
+    check(&lab, a_large_row_behind_the_conflict_is_no_obstacle);
     check(&lab, a_position_that_was_set_too_early_is_caught_up_with);
     check(&lab, rows_of_every_kind_are_replaced_and_nothing_else_is);
     check(&lab, a_repair_that_nobody_agreed_to_or_that_was_interrupted_is_repeated);
@@ -74,6 +75,19 @@ fn a_row_that_was_inserted_on_a_replica_first_is_replaced_under_load(lab: &Lab) 
     is_whole(lab);
     let again = repair(lab, N2).expect(0);
     assert!(again.stdout.contains("nothing to repair"), "{again:#?}");
+}
+
+/// The binlog tool prints four characters for each zero byte.
+fn a_large_row_behind_the_conflict_is_no_obstacle(lab: &Lab) {
+    lab.sql(N1, "CREATE TABLE app.large (id INT PRIMARY KEY, contents LONGBLOB)");
+    stop_at_row(lab, N2, 505);
+    lab.sql(
+        N1,
+        "INSERT INTO app.large VALUES (1, REPEAT(X'00', 5000000)); DROP TABLE app.large",
+    );
+    let ended = repair(lab, N2).expect(0);
+    assert!(ended.stdout.contains("1 of 1 replaced rows match"), "{ended:#?}");
+    is_whole(lab);
 }
 
 fn a_position_that_was_set_too_early_is_caught_up_with(lab: &Lab) {

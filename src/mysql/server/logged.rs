@@ -1,6 +1,7 @@
 //! Rows as the server's logs have them, read with the server's own tool: it knows every type of every version, and needs no
 //! account. It runs as the server's account, which wrote what it reads.
 
+use std::io::Cursor;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,6 +17,9 @@ use crate::sys::deadline::Deadline;
 
 /// How much of a log is read: the row is in the first transaction there. Printed, short rows are thirty times as long.
 const WINDOW: u64 = 1 << 19;
+/// A large row that begins within the window is printed whole.
+const MAX_PRINTED: usize = 16 << 20;
+const EVENT_HEADER: &str = "\n# at ";
 const LIMIT: Duration = Duration::from_secs(20);
 pub(super) const ROW_HEADERS: [&str; 3] = ["### INSERT INTO ", "### UPDATE ", "### DELETE FROM "];
 
@@ -55,7 +59,7 @@ pub(crate) fn inserted(
         format!("--stop-position={}", from.position + WINDOW),
         from.file.display().to_string(),
     ]);
-    let printed = decode(&command, &[], LIMIT)?;
+    let printed = first_events(&command)?;
     let header = format!("\n### INSERT INTO {}\n", table.quoted());
     let mut rows = printed.split(&header).skip(1).map(values);
     Ok(rows.find(|row| table.key_of(row).is_some_and(|values| values.join("-") == key)))
@@ -93,10 +97,28 @@ pub(crate) fn program(config: &Config, name: &str) -> Result<Command> {
         .under(&daemon::account(config)?))
 }
 
+/// The events that the tool prints, as many as fit into [`MAX_PRINTED`].
+fn first_events(command: &Command) -> Result<String> {
+    let (mut buffer, deadline) = (
+        Cursor::new(vec![0; MAX_PRINTED].into_boxed_slice()),
+        Deadline::after(LIMIT),
+    );
+    // The tool also fails at the end of a log that is still being written.
+    let result = command.pipe_to(&mut buffer, deadline, LIMIT);
+    let length = usize::try_from(buffer.position()).unwrap_or(MAX_PRINTED);
+    let mut printed = String::from_utf8_lossy(&buffer.get_ref()[..length]).into_owned();
+    match printed.rfind(EVENT_HEADER).filter(|_| !deadline.expired()) {
+        Some(last_event) if length == MAX_PRINTED => printed.truncate(last_event),
+        Some(_) => {}
+        None => return result.map(|_| printed),
+    }
+    Ok(printed)
+}
+
 fn decode(command: &Command, input: &[u8], limit: Duration) -> Result<String> {
     // It fails where the server still writes the log, and has printed what is there by then.
     let output = command.run_with(input, Deadline::after(limit))?;
-    if !output.stdout.contains("\n# at ") {
+    if !output.stdout.contains(EVENT_HEADER) {
         return Err(Error::Unexpected {
             from: command.shown(),
             got: format!("no events; {}", output.stderr.trim()),
