@@ -107,7 +107,7 @@ bench-production: ## the part of `make bench` that takes MEGABYTES=2000 of the p
 	tests/setup demo
 	$(BUILD)
 	for flavour in $(FLAVOURS); do LAB_FLAVOUR=$$flavour LAB_SIZE=2 TIMEOUT_FACTOR=$(or $(TIMEOUT_FACTOR),10) \
-	cargo test --quiet --test cluster -- production --megabytes $(or $(MEGABYTES),2000) --seed $(or $(SEED),1) || exit; done
+	cargo test --quiet --release --test cluster -- production --megabytes $(or $(MEGABYTES),2000) --seed $(or $(SEED),1) || exit; done
 
 soak: ## inject FAULTS=25 random faults and as many admin commands, on 2 and 3 nodes of each server; keeps the lab if a guarantee is violated
 	tests/setup demo
