@@ -78,6 +78,7 @@ pub(crate) enum Code {
     BetterSurvivor,
     ApplyingBacklog,
     NotProven,
+    BootedAlone,
     PrimaryIncomplete,
     SurvivorStuck,
     UnappliedRelayLog,

@@ -28,13 +28,6 @@ pub(crate) fn discarded_attribute(resource: &str) -> String {
 }
 
 impl Cluster {
-    /// Makes this node's CIB prevail over that of a node that is down.
-    pub(crate) fn raise_admin_epoch(&self) -> Result<()> {
-        let xml = format!("<cib admin_epoch=\"{}\"/>", self.configuration()?.admin_epoch() + 1);
-        let tool = self.tool("cibadmin", &["--modify", "--xml-text", &xml]);
-        tool.output(self.limit()).map(drop)
-    }
-
     pub(crate) fn configuration(&self) -> Result<Configuration> {
         Configuration::ask(&self.tools)
     }

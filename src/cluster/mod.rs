@@ -15,6 +15,7 @@ pub(crate) mod preference;
 mod published;
 pub(crate) mod readers;
 pub(crate) mod shell;
+mod stale_cib;
 pub(crate) mod status;
 pub(crate) mod timeline;
 mod tools;

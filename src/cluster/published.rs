@@ -28,6 +28,9 @@ struct Contents {
     format: u64,
     daemon: Option<Process>,
     values: BTreeMap<String, (Option<String>, SystemTime)>,
+    /// See `stale_cib.rs`.
+    #[serde(default)]
+    has_current_cib: bool,
 }
 
 /// Changes as soon as the local agent publishes a new score or problem.
@@ -81,6 +84,18 @@ impl Published {
             Some(_) => self.save(),
             None => Ok(()),
         }
+    }
+
+    pub(super) fn has_current_cib(&self) -> bool {
+        self.contents.has_current_cib
+    }
+
+    pub(super) fn note_current_cib(&mut self) -> Result<()> {
+        if self.contents.daemon.is_none() || self.contents.has_current_cib {
+            return Ok(());
+        }
+        self.contents.has_current_cib = true;
+        self.save()
     }
 
     fn save(&self) -> Result<()> {

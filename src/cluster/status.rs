@@ -40,6 +40,8 @@ pub(crate) struct Node {
     pub(crate) shutting_down: bool,
     pub(crate) standby: bool,
     pub(crate) maintenance: bool,
+    /// A Pacemaker Remote node has no copy of the CIB.
+    pub(crate) remote: bool,
 }
 
 impl Node {
@@ -165,6 +167,13 @@ pub(crate) struct Running {
     pub(crate) primary: Option<String>,
 }
 
+impl Running {
+    /// Whether all other nodes are known to be off. One that is neither online nor off may have quorum together with others.
+    pub(crate) fn has_only(&self, node: &str) -> bool {
+        self.active.union(&self.online).all(|other| other == node)
+    }
+}
+
 impl Cluster {
     /// None in a partition without quorum.
     pub(crate) fn running(&self) -> Result<Option<Running>> {
@@ -185,6 +194,7 @@ fn node(element: &Element) -> Node {
         shutting_down: element.is_true("shutdown"),
         standby: element.is_true("standby"),
         maintenance: element.is_true("maintenance"),
+        remote: element.text("type") == "remote",
     }
 }
 

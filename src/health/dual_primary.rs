@@ -10,6 +10,7 @@ use crate::cluster::configuration::discarded_attribute;
 use crate::cluster::status::Status;
 use crate::code::Code;
 use crate::context::ClusterContext;
+use crate::mysql::admin::lone_boot::LoneBoot;
 use crate::mysql::admin::overview::{Access, Condition, Member, Overview};
 use crate::mysql::dual_primary::published_rows;
 
@@ -122,7 +123,7 @@ fn headline(context: &ClusterContext, overview: &Overview, service: Service, wri
 fn describe(context: &ClusterContext, service: Service, prediction: &Prediction) -> String {
     let reason = prediction.reason.as_deref().unwrap_or_default();
     match prediction.outcome {
-        _ if service == Service::NoQuorum => failover::restore_quorum(context),
+        _ if service == Service::NoQuorum => failover::restore_quorum(context, LoneBoot::NotApplicable),
         Outcome::Lossless => {
             let rows = comparison::describe(&comparison::record(context));
             format!("A failover now loses no commit. {rows}")

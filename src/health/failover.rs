@@ -281,7 +281,7 @@ pub(super) fn describe(
         prediction.reason.as_deref().unwrap_or(""),
     );
     let loss = match prediction.outcome {
-        Outcome::Impossible if service == Service::NoQuorum => return restore_quorum(context),
+        Outcome::Impossible if service == Service::NoQuorum => return restore_quorum(context, overview),
         Outcome::Impossible => return format!("A failover now is impossible: {reason}."),
         Outcome::Unknown => return format!("The outcome of a failover is unknown: {reason}."),
         Outcome::Lossless => "",
@@ -303,14 +303,17 @@ pub(super) fn describe(
     }
 }
 
-pub(super) fn restore_quorum(context: &ClusterContext) -> String {
+pub(super) fn restore_quorum(context: &ClusterContext, overview: &Overview) -> String {
     let mut away = context.configuration.nodes();
     away.retain(|node| !is_up(context, node));
     let help = format!("Start {}, or repair the network between the nodes.", away.join(" or "));
     match (&away[..], context.votes) {
         // Two nodes wait for each other after a boot, because the other one may have newer data.
         ([away], Some(votes)) if votes.expected == 2 => {
-            format!("{help} If it is permanently lost: baton confirm-off {away}")
+            let mut sentences = vec![help];
+            sentences.extend(overview.lone_boot.describe(&context.own_name, away));
+            sentences.push(format!("If it is permanently lost: baton confirm-off {away}"));
+            sentences.join(" ")
         }
         _ => help,
     }

@@ -70,9 +70,9 @@ impl Promotion {
     ) -> Promotion {
         let marks = Reader::new(resource).marks(log, &epoch.node, clock::month());
         let (last_primary, marks) = last_move(&marks);
+        let parent = epoch.parent().map_or(0, |parent| parent.number);
         // Each promotion that failed half-way opened an epoch of its own, in which no node served.
-        let previous =
-            previous.filter(|it| it.epoch + 1 < epoch.number && last_primary.is_none_or(|node| node == it.to));
+        let previous = previous.filter(|it| it.epoch < parent && last_primary.is_none_or(|node| node == it.to));
         let former = last_primary.or(previous.map(|it| it.to.as_str()));
         let former = former.or(epoch.former.as_deref());
         let undetected = before_phases(marks, former, node_timeout).unwrap_or_default();
@@ -104,7 +104,7 @@ impl Promotion {
         if let Some(previous) = previous.filter(|_| promotion.downtime().is_some()) {
             promotion.from = Some(previous.to.clone());
             promotion.cause = format!("promoted at attempt {}", epoch.number - previous.epoch);
-            promotion.proven = epoch.succeeds(previous.epoch);
+            promotion.proven = epoch.last_unproven() <= previous.epoch;
         }
         promotion
     }

@@ -40,6 +40,7 @@ use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use agent::host::{self, Host};
 use agent::{actions, readings, upgrade, watcher};
 use config::Config;
+use node::ClusterState;
 use state::{FailedAction, Role};
 
 pub(crate) const AGENT: Agent = Agent {
@@ -104,6 +105,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             );
             let result = host.with_promotion_hook(|| actions::unreadable::promote(&host));
             if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
+                best_effort("remember that the CIB is current", host.note_current_cib());
                 best_effort("remember the promotion for the history", host.mark_promoted());
                 best_effort("tell the connectivity check", host.keep_role_until_reconnected());
             }
@@ -138,6 +140,7 @@ fn demote(host: &Host<'_>) -> Result<Outcome> {
 }
 
 fn start(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome> {
+    best_effort("check whether the CIB is current", host.unseen_nodes().map(drop));
     let placeholder = server::unit::start_placeholder(config, context.deadline);
     best_effort("start the placeholder unit", placeholder);
     reseed::files::check_whole(&config.datadir)?;
@@ -159,6 +162,7 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
         best_effort("run the connectivity check", host.check_connectivity());
     }
     let outcome = actions::unreadable::monitor(host);
+    best_effort("check whether the CIB is current", host.unseen_nodes().map(drop));
     best_effort("add the last promotion to the history", host.note_promotion());
     if !context.probe {
         best_effort("publish this node's health for crm_mon", host.show_health());
@@ -169,6 +173,7 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
             _ => None,
         };
         if role == Some(Role::Primary) {
+            best_effort("outrank the CIBs of absent nodes", host.outrank_absent_cibs());
             host.run_due_hook();
         }
         if let Some(role) = role {

@@ -81,6 +81,8 @@ pub(crate) trait ClusterState {
 
     /// The last epoch; none when nobody was promoted yet, and without a cluster.
     fn epoch(&self) -> Result<Option<Epoch>>;
+    /// The absent nodes that may have a newer CIB than this one. Empty if this node's is known to be current.
+    fn unseen_nodes(&self) -> Result<Vec<String>>;
     fn store_epoch(&self, epoch: &Epoch) -> Result<()>;
     /// Whether another node of a partition with quorum has this epoch in its copy of the CIB, or all other nodes are off.
     fn is_replicated(&self, epoch: &Epoch) -> Result<bool>;

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use crate::cluster::topology::Topology;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::problems::{accept_loss_option, revocation};
 use crate::health::summary::summarize;
+use crate::mysql::admin::lone_boot::LoneBoot;
 use crate::mysql::admin::overview::Overview;
 use crate::mysql::dual_primary::record;
 use crate::output::{self, ask, confirm};
@@ -16,6 +18,8 @@ use crate::sys::clock;
 
 /// How long Pacemaker may take to promote a node after that.
 const PROMOTION: Duration = Duration::from_secs(200);
+/// How long `confirm-off` waits for the server of a node that has booted alone.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 const QUORUM: Duration = Duration::from_secs(10);
 /// How long it may take to switch a node off, where that works.
 const FENCING: Duration = Duration::from_secs(60);
@@ -179,10 +183,16 @@ fn describe_loss(overview: &Overview, candidates: &[&str], lost: &str) {
         ))
     };
     let known: Vec<String> = candidates.iter().filter_map(has).collect();
+    let at_risk = if overview.members.iter().any(|member| member.has(Code::BootedAlone)) {
+        format!("everything that {lost} has committed without this node, over however many hours or days")
+    } else {
+        format!(
+            "the last transactions that {primary} committed between {since} and its failure. {primary} had at least {baseline}"
+        )
+    };
     let text = format!(
-        "These may be permanently lost: the last transactions that {primary} committed between {since} and its \
-         failure. {primary} had at least {baseline}; {}. If {lost} comes back with additional transactions, it is \
-         quarantined and keeps them.",
+        "These may be permanently lost: {at_risk}; {}. If {lost} comes back with additional transactions, it is quarantined \
+         and keeps them.",
         known.join("; ")
     );
     output::say_wrapped("", &text);
@@ -201,8 +211,13 @@ fn unclean(context: &ClusterContext) -> Result<Option<String>> {
 }
 
 pub(crate) fn confirm_off(context: &mut ClusterContext, node: &str, yes: bool) -> Result<Health> {
-    if wait_for(context, node)? == Wait::Over {
-        return not_awaited(node);
+    let lone_boot = match wait_for(context, node)? {
+        Wait::Over => return not_awaited(node),
+        Wait::ForNode => LoneBoot::NotApplicable,
+        Wait::ForBoth => context.overview()?.lone_boot,
+    };
+    if let Some(text) = lone_boot.describe(&context.own_name, node) {
+        output::say_wrapped("", &text);
     }
     let text = format!(
         "If {node} is still running, there will be two primaries and their data will diverge (split-brain). Check the \
@@ -219,13 +234,40 @@ pub(crate) fn confirm_off(context: &mut ClusterContext, node: &str, yes: bool) -
         return not_awaited(node);
     }
     if wait == Wait::ForBoth {
-        // After a boot, each of two nodes waits until it has seen the other one.
-        context.change("corosync-cmapctl", &["-s", "quorum.cancel_wait_for_all", "u8", "1"])?;
-        context.wait_until("quorum", QUORUM, |context| Ok(context.status()?.quorum.then_some(())))?;
+        cancel_wait_for_all(context)?;
     }
     context.change("stonith_admin", &["--confirm", node])?;
-    output::say(&format!("{node} is marked as fenced: the cluster can now recover."));
+    if lone_boot == LoneBoot::NeedsConsent {
+        output::say(&format!("{node} is marked as fenced. Starting the server read-only..."));
+        advise_after_start(context, node);
+    } else {
+        output::say(&format!("{node} is marked as fenced: the cluster can now recover."));
+    }
     Ok(Health::Fine)
+}
+
+/// Gives quorum to one of two nodes, which after a boot waits until it has seen the other one.
+pub(crate) fn cancel_wait_for_all(context: &mut ClusterContext) -> Result<()> {
+    context.change("corosync-cmapctl", &["-s", "quorum.cancel_wait_for_all", "u8", "1"])?;
+    context.wait_until("quorum", QUORUM, |context| Ok(context.status()?.quorum.then_some(())))
+}
+
+/// `baton accept-loss` works only once the agent has refused the promotion.
+fn advise_after_start(context: &mut ClusterContext, peer: &str) {
+    let is_refused = context.wait_until("the server", START_TIMEOUT, |context| {
+        if context.primary().is_some() || !context.is_ready(&context.own_name) {
+            return Ok(Some(false));
+        }
+        let overview = context.overview()?;
+        let has_reported = overview.members.iter().any(|member| member.condition.is_some());
+        Ok(has_reported.then(|| !overview.waiting_for_consent().is_empty()))
+    });
+    match is_refused {
+        Ok(true) => output::say(&format!(
+            "Start {peer} if you can. If its data is permanently lost: baton accept-loss"
+        )),
+        Ok(false) | Err(_) => output::say("For the next step, run: baton status"),
+    }
 }
 
 /// What the cluster waits for.

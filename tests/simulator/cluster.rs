@@ -46,6 +46,11 @@ impl ClusterState for FakeNode {
         Ok(epoch.as_deref().cloned())
     }
 
+    fn unseen_nodes(&self) -> Result<Vec<String>> {
+        let is_current = self.own("current CIB", |world, node| Ok(world.machines[node].has_current_cib))?;
+        Ok(Vec::from_iter((!is_current).then(|| "its peer".to_owned())))
+    }
+
     fn store_epoch(&self, epoch: &Epoch) -> Result<()> {
         self.effect(
             "store epoch",

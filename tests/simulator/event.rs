@@ -37,6 +37,8 @@ pub(super) enum Event {
     Thaw(usize),
     PowerOff(usize),
     PowerOn(usize),
+    PowerOnWinning(usize),
+    PowerOnLosing(usize),
     Isolate(usize),
     /// Only from the cluster.
     Separate(usize),
@@ -76,6 +78,8 @@ impl World {
             Event::Stop(node) => return self.begun(node, &self.alone(node, Operation::Stop), course),
             Event::StartAddress(node) => return self.begun(node, &Order::of(Operation::StartAddress), course),
             Event::StopAddress(_) | Event::MoveAddress(_) => self.stop_address(),
+            Event::PowerOnWinning(node) => self.switch_on_with_winning_cib(node),
+            Event::PowerOnLosing(node) => self.switch_on_with_losing_cib(node),
             Event::ConfirmOff(node) => self.confirm_off(node),
             Event::Step(node) => {
                 let ended = self.go_on(node, None, course);
@@ -154,6 +158,7 @@ impl World {
             }
             Event::AcceptLoss if self.is_dual_primary() => self.accept_loss_of_peer(),
             Event::AcceptLoss => {
+                self.loss_accepted = true;
                 let ended = self.configuration().epoch.as_ref().map(|epoch| epoch.number);
                 if let Some(node) = self.quorate().first().copied() {
                     self.configure(node, |configuration| configuration.accepted_loss = ended);
@@ -228,7 +233,7 @@ impl World {
 type OfNode = fn(usize) -> Event;
 
 /// The words of events in a scenario: those with one node, and the others.
-const OF_ONE_NODE: [(&str, OfNode); 28] = [
+const OF_ONE_NODE: [(&str, OfNode); 30] = [
     ("receive", Event::Receive),
     ("apply", Event::Apply),
     ("connect", Event::Connect),
@@ -248,6 +253,8 @@ const OF_ONE_NODE: [(&str, OfNode); 28] = [
     ("thaw", Event::Thaw),
     ("power-off", Event::PowerOff),
     ("power-on", Event::PowerOn),
+    ("power-on-with-winning-cib", Event::PowerOnWinning),
+    ("power-on-with-losing-cib", Event::PowerOnLosing),
     ("isolate", Event::Isolate),
     ("separate", Event::Separate),
     ("heal", Event::Heal),

@@ -62,6 +62,43 @@ fn explores_what_people_do_during_a_failover() {
     explore_after(&prologue, budget, 15_000);
 }
 
+/// `steps` follow on two serving nodes, of which n1 is the primary, and leave both off.
+fn explore_lone_boots(steps: &str, least_states: usize) {
+    let budget = Budget {
+        commits: 1,
+        orders: 1,
+        epochs: 2,
+        ..Budget::default()
+    };
+    explore_after(
+        &format!("setting lone-boots\ncluster 2\nserving\n{steps}"),
+        budget,
+        least_states,
+    );
+}
+
+#[test]
+fn explores_lone_boots_after_a_failover() {
+    explore_lone_boots("power-off n1\nrest\nwrite n2 x\npower-off n2\n", 3_000);
+}
+
+#[test]
+fn explores_lone_boots_after_the_primary_has_served_alone() {
+    explore_lone_boots("power-off n2\nrest\nwrite n1 x\npower-off n1\n", 2_500);
+}
+
+/// Each node has served alone, by consent and under the same epoch number.
+#[test]
+fn explores_lone_boots_of_two_branches() {
+    let alone = |node: &str, key: char| {
+        format!("power-on {node}\nconfirm-off {node}\nrest\naccept-loss\nrest\nwrite {node} {key}\npower-off {node}\n")
+    };
+    explore_lone_boots(
+        &format!("power-off n1\npower-off n2\n{}{}", alone("n2", 'x'), alone("n1", 'y')),
+        600,
+    );
+}
+
 const ONE_FAULT: Budget = Budget {
     commits: 1,
     faults: 1,

@@ -15,6 +15,7 @@ use super::event::Event;
 use super::invariants;
 use super::stage::Reach;
 use super::world::World;
+use crate::mysql::state::Record;
 
 /// How often each kind of event may happen on the way to a world.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
@@ -277,6 +278,8 @@ impl Budget {
             | Event::ConfirmOff(_)
             | Event::Thaw(_)
             | Event::PowerOn(_)
+            | Event::PowerOnWinning(_)
+            | Event::PowerOnLosing(_)
             | Event::Heal(_)
             | Event::Mend(..)
             | Event::CatchUp(_)
@@ -285,10 +288,8 @@ impl Budget {
     }
 }
 
+/// Grows with each promotion, on whichever branch.
 fn epoch(world: &World) -> u64 {
-    let epochs = world
-        .machines
-        .iter()
-        .filter_map(|machine| machine.configuration.epoch.as_ref());
-    epochs.map(|epoch| epoch.number).max().unwrap_or_default()
+    let opened = |record: &Record| record.last_opened().max(record.opening);
+    world.machines.iter().map(|machine| opened(&machine.record)).sum()
 }

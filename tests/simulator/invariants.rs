@@ -1,28 +1,33 @@
 //! What must be true in every world.
 
+use super::node::observe;
 use super::server::{Process, gtid};
 use super::world::{NAMES, World, names, node_named};
 use crate::mysql::decide::completeness::incompleteness;
-use crate::mysql::state::{ReportedPosition, Role};
+use crate::mysql::decide::dispensable::{self, Extra, Origin};
+use crate::mysql::state::{ReportedPosition, Role, Transaction};
 
 /// What is not as it must be, in words.
 pub(super) fn broken(world: &World) -> Vec<String> {
     if world.is_dual_primary() {
         return super::pair_invariants::broken(world);
     }
-    [two_primaries(world), lost(world), false_list(world), diverged(world)]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        two_primaries(world),
+        lost(world),
+        false_list(world),
+        diverged(world),
+        destroyed(world),
+        healed_away(world),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 /// Whether nobody accepted that something may be lost.
 fn is_strict(world: &World) -> bool {
-    let accepted = world
-        .machines
-        .iter()
-        .any(|machine| machine.configuration.accepted_loss.is_some());
-    world.settings.loss == "never" && !accepted
+    world.settings.loss == "never" && !world.loss_accepted
 }
 
 /// Never two servers that accept writes.
@@ -47,10 +52,51 @@ fn lost(world: &World) -> Option<String> {
     })
 }
 
+/// Every committed transaction is on some node, even after an accepted loss. Only a restore by hand may remove the last copy.
+fn destroyed(world: &World) -> Option<String> {
+    let may_have = |key: char| {
+        world
+            .machines
+            .iter()
+            .any(|it| it.server.has(key) || it.record.replaced.is_some())
+    };
+    let (key, _) = world.acknowledged.iter().find(|(key, _)| !may_have(*key))?;
+    Some(format!("no node has {key} any more, which was committed"))
+}
+
+/// Self-healing would not rebuild a node that has a committed transaction which the primary lacks.
+fn healed_away(world: &World) -> Option<String> {
+    let primary = *world.writable().first()?;
+    let theirs = &world.machines[primary].server;
+    let (key, _) = world.acknowledged.iter().find(|(key, _)| !theirs.has(*key))?;
+    world.nodes().find_map(|node| {
+        let machine = &world.machines[node];
+        let epoch = machine.configuration.epoch.as_ref();
+        let epoch = epoch.filter(|epoch| epoch.node == NAMES[primary] && machine.server.has(*key))?;
+        let (own, primary) = (observe(world, node).ok()?, observe(world, primary).ok()?);
+        dispensable::compare(&own, &machine.record, &primary, epoch)?;
+        // Of all origins, this one is given up most readily.
+        let extra = Extra {
+            transaction: Transaction {
+                has_rows: true,
+                ..Transaction::default()
+            },
+            origin: Origin::Crashed,
+        };
+        dispensable::judge(&[extra], &machine.record, epoch, &[])?;
+        Some(format!("self-healing would remove {key} from {}", NAMES[node]))
+    })
+}
+
 /// Every transaction that was acknowledged in the epoch is covered by the baseline, or was received by as many of the ackers
 /// as are required.
 fn false_list(world: &World) -> Option<String> {
-    let epoch = world.configuration().epoch.as_ref()?;
+    // The list in a stale CIB is false, and `lost` shows that no promotion relies on it.
+    let epoch = world
+        .configuration()
+        .epoch
+        .as_ref()
+        .filter(|_| !world.settings.lone_boots)?;
     let primary = node_named(&epoch.node)?;
     let baseline = gtid(&epoch.baseline).map_or(0, |gtid| gtid.sequence);
     let told = world.acknowledged.iter().filter(|(_, number)| *number == epoch.number);
@@ -94,7 +140,8 @@ fn diverged(world: &World) -> Option<String> {
 /// Whether a node may be promoted and can fetch what the `heard` nodes have.
 fn can_catch_up(world: &World, node: usize, heard: &[usize]) -> bool {
     let serving = world.writable().into_iter().any(|other| other != node);
-    let held = world.machines[node].record.quarantined;
+    let (record, epoch) = (&world.machines[node].record, &world.machines[node].configuration.epoch);
+    let held = record.quarantined || record.other_branch(epoch.as_deref()).is_some();
     // What another node has not executed cannot be fetched.
     let broken = heard.iter().chain([&node]).any(|other| {
         let link = world.machines[*other].server.link.as_ref();

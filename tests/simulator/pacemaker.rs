@@ -183,6 +183,7 @@ impl World {
         let machine = self.machine(node);
         machine.powered = false;
         machine.has_met = false;
+        machine.has_current_cib = false;
         machine.action = None;
         machine.attributes = Attributes::default();
         machine.pair.blocks_peer = false;
@@ -297,6 +298,7 @@ impl World {
                 }
             }
         }
+        self.machine(node).has_current_cib |= well && ended.order.operation == Operation::Promote;
         if !expected {
             self.abort();
         }

@@ -46,6 +46,8 @@ impl State {
                     .map(Event::ConfirmOff),
             );
             self.add_orders_for_pair(&mut events);
+        } else if world.settings.lone_boots {
+            self.add_lone_boots(&mut events);
         } else {
             self.add_orders(&mut events);
         }
@@ -143,6 +145,22 @@ impl State {
                 faults.links && !self.world.cut.contains(&(node, other)),
                 Event::Cut(node, other),
             );
+        }
+    }
+
+    fn add_lone_boots(&self, events: &mut Vec<Event>) {
+        let world = &self.world;
+        for node in world.nodes().filter(|node| world.machines[*node].powered) {
+            let peer = 1 - node;
+            if world.machines[peer].powered {
+                continue;
+            }
+            events.extend([Event::PowerOnWinning(peer), Event::PowerOnLosing(peer)]);
+            if world.may_confirm_off(node) {
+                events.push(Event::ConfirmOff(node));
+            } else if self.left.orders > 0 && world.writable().is_empty() {
+                events.push(Event::AcceptLoss);
+            }
         }
     }
 

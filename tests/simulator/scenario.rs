@@ -145,6 +145,7 @@ impl Story {
             ["loss", "never"] => settings.loss = "never",
             ["loss", "bounded"] => settings.loss = "bounded",
             ["dual-primary"] => settings.mode = Mode::DualPrimary,
+            ["lone-boots"] => settings.lone_boots = true,
             ["eager"] => self.eager = true,
             ["acknowledgements", most] => settings.most = most.parse().map_err(|_| "not a number")?,
             _ => return Err("no such setting".to_owned()),

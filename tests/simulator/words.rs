@@ -115,6 +115,7 @@ pub(super) fn remembers(old: &Record, new: &Record) -> String {
         "restarting its receiver",
         "receiver restarted",
     );
+    flag(old.served_alone, new.served_alone, "serves alone", "no longer alone");
     let (before, after) = (&old.acker, &new.acker);
     flag(
         before.relay_log.is_some(),

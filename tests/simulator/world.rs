@@ -27,6 +27,8 @@ pub(super) struct Settings {
     pub(super) loss: &'static str,
     /// For how many acknowledgements a server can be made to wait.
     pub(super) most: usize,
+    /// Whether an exploration forces the quorum of a node that boots alone, accepts losses, and lets either CIB win.
+    pub(super) lone_boots: bool,
 }
 
 impl Default for Settings {
@@ -35,6 +37,7 @@ impl Default for Settings {
             mode: Mode::SinglePrimary,
             loss: "never",
             most: 1,
+            lone_boots: false,
         }
     }
 }
@@ -54,6 +57,8 @@ pub(super) struct World {
     pub(super) acknowledged: Vec<(char, u64)>,
     /// How many transactions were ever written.
     pub(super) written: u8,
+    /// Whether an administrator has ever accepted a loss. The CIB that says so may have been replaced.
+    pub(super) loss_accepted: bool,
     pub(super) address: Address,
 }
 
@@ -62,6 +67,8 @@ pub(super) struct Machine {
     pub(super) powered: bool,
     /// One of two nodes has seen the other since it booted: it may go on alone. Always false where there are more.
     pub(super) has_met: bool,
+    /// Since its boot, it was part of a majority or was promoted.
+    pub(super) has_current_cib: bool,
     pub(super) isolation: Isolation,
     pub(super) server: Fake,
     /// No other node can log in to its server.
@@ -126,6 +133,7 @@ impl World {
             Rc::new(Machine {
                 powered: false,
                 has_met: false,
+                has_current_cib: false,
                 isolation: Isolation::None,
                 server: Fake::new(node, if settings.mode == Mode::DualPrimary { node } else { 0 }),
                 account_locked: false,
@@ -148,6 +156,7 @@ impl World {
             wanted: None,
             acknowledged: Vec::new(),
             written: 0,
+            loss_accepted: false,
             address: Address::default(),
         }
     }
@@ -223,6 +232,18 @@ impl World {
         }
     }
 
+    /// A node boots with a CIB that Pacemaker prefers to all others, however old its epoch is.
+    pub(super) fn switch_on_with_winning_cib(&mut self, node: usize) {
+        let highest = self.machines.iter().map(|it| it.configuration.changes).max();
+        Rc::make_mut(&mut self.machine(node).configuration).changes = highest.unwrap_or_default() + 1;
+        self.switch_on(node);
+    }
+
+    pub(super) fn switch_on_with_losing_cib(&mut self, node: usize) {
+        Rc::make_mut(&mut self.machine(node).configuration).changes = 0;
+        self.switch_on(node);
+    }
+
     /// The copies of all members become one.
     pub(super) fn join(&mut self, node: usize) {
         let members = self.members_with(node);
@@ -231,7 +252,9 @@ impl World {
             return;
         };
         let all_of_two = members.len() == 2 && self.machines.len() == 2;
+        let is_majority = members.len() * 2 > self.machines.len() && !self.is_dual_primary();
         for member in members {
+            self.machine(member).has_current_cib |= is_majority;
             self.machine(member).configuration = Rc::clone(&newest);
             self.machine(member).has_met |= all_of_two;
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::UdpSocket;
 use std::time::{Duration, Instant};
 
+use super::lone_boot::LoneBoot;
 use super::overview::{Access, Member, Overview};
 use crate::cluster::Tools;
 use crate::cluster::configuration::{Configuration, Resource};
@@ -80,6 +81,7 @@ impl Overview {
         }
         let overview = Overview {
             backups,
+            lone_boot: LoneBoot::observe(&context, &config, epoch.as_ref()),
             instances: context.instances,
             unreadable: stored::unreadable(configuration, &resource.id),
             epoch,

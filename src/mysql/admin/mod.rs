@@ -3,6 +3,7 @@
 pub(crate) mod drain;
 mod gather;
 pub(crate) mod inspect;
+pub(crate) mod lone_boot;
 pub(crate) mod options;
 pub(crate) mod overview;
 pub(crate) mod provision;

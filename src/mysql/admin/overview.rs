@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::lone_boot::LoneBoot;
 use crate::code::Code;
 use crate::error::Error;
 use crate::mysql::config::Config;
@@ -25,6 +26,7 @@ pub(crate) struct Overview {
     /// The cluster option that blocks all promotions.
     pub(super) unreadable: Option<String>,
     pub(crate) epoch: Option<Epoch>,
+    pub(crate) lone_boot: LoneBoot,
     pub(crate) members: Vec<Member>,
     /// By node; empty unless backups are set up.
     pub(crate) backups: BTreeMap<String, BackupReport>,
@@ -103,6 +105,11 @@ impl Overview {
             if let Some(problem) = &self.unreadable {
                 return Takeover::Refused(Reason::Mistake(problem.clone()));
             }
+            if self.member(candidate.node).is_some_and(|it| it.has(Code::BootedAlone)) {
+                return Takeover::Refused(Reason::Mistake(
+                    "it has booted alone, and may have stale data".to_owned(),
+                ));
+            }
             let others = candidates.iter().filter(|other| other.node != candidate.node);
             let others: Vec<Candidate<'a>> = others.copied().collect();
             takeover(
@@ -160,10 +167,10 @@ impl Overview {
 
     /// Whether this node and another one each have transactions that the other lacks, so neither is promoted.
     pub(crate) fn has_diverged(&self, node: &str) -> bool {
-        let outlooks = self.without(&[]);
-        outlooks
-            .iter()
-            .any(|(name, takeover)| *name == node && matches!(takeover, Takeover::Refused(Reason::Diverged { .. })))
+        self.without(&[]).iter().any(|(candidate, takeover)| match takeover {
+            Takeover::Refused(Reason::Diverged { node: other, .. }) => *candidate == node || other == node,
+            _ => false,
+        })
     }
 
     /// Whether commits on this primary wait for semi-sync replicas that are missing or do not acknowledge.

@@ -51,6 +51,7 @@ pub(crate) fn healthy(resource: &Resource, replicas: &[&str]) -> Overview {
         source: Some("n1".to_owned()),
         acknowledges: true,
         status: Some(AckerStatus {
+            last_epoch: None,
             acker: acker.clone(),
             request: Request::Number(1),
             quarantined: false,
@@ -71,6 +72,7 @@ pub(crate) fn healthy(resource: &Resource, replicas: &[&str]) -> Overview {
         }),
         members,
         unheard: None,
+        lone_boot: LoneBoot::NeedsConsent,
     }
 }
 

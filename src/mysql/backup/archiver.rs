@@ -15,7 +15,7 @@ use crate::mysql::connection::binlog::{After, AtEnd};
 use crate::mysql::dialect::{self, Family};
 use crate::mysql::server::log_events::{self, Event};
 use crate::mysql::server::{connect, observe};
-use crate::mysql::state::Epoch;
+use crate::mysql::state::{Epoch, EpochId};
 use crate::sys::clock;
 
 /// Several heartbeats.
@@ -180,7 +180,8 @@ impl Assignment {
         }
         while let Some(mut last) = segments.pop().filter(|it| it.lineage == self.lineage()) {
             if is_former(&last) && is_abandoned(&last.end) {
-                let is_proven = self.epoch.as_ref().is_none_or(|epoch| epoch.succeeds(last.epoch));
+                let ended = EpochId::new(&last.primary, last.epoch);
+                let is_proven = self.epoch.as_ref().is_none_or(|epoch| epoch.succeeds(&ended));
                 last = set_tail_aside(&last, if is_proven { "discarded" } else { "lost" }, is_abandoned)?;
                 if is_abandoned(&last.end) {
                     last.remove()?;

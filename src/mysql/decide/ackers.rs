@@ -34,6 +34,8 @@ pub(crate) enum ClusterEpoch {
     Own,
     /// Another node was promoted since.
     Later(Box<Epoch>),
+    /// Pacemaker has adopted the CIB of a node that was promoted without knowing this primary's epoch.
+    OtherBranch(Box<Epoch>),
     /// The primary's last change did not arrive, or somebody restored an old configuration.
     Older,
 }
@@ -47,8 +49,10 @@ pub(crate) fn compare_epochs(found: Option<Epoch>, own: &Epoch) -> ClusterEpoch 
                 ClusterEpoch::Older
             }
         }
-        Some(epoch) if epoch.number >= own.number => ClusterEpoch::Later(Box::new(epoch)),
-        Some(_) | None => ClusterEpoch::Older,
+        Some(epoch) if epoch.number < own.number => ClusterEpoch::Older,
+        Some(epoch) if epoch.excludes(&own.id()) => ClusterEpoch::OtherBranch(Box::new(epoch)),
+        Some(epoch) => ClusterEpoch::Later(Box::new(epoch)),
+        None => ClusterEpoch::Older,
     }
 }
 

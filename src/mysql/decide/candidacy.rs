@@ -3,11 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ackers::wanted;
-use super::completeness::with_epoch;
+use super::completeness::{last_part, with_epoch};
 use super::reason::Reason;
 use crate::mysql::config::{Loss, Policy};
 use crate::mysql::gtid::{GtidState, Position};
-use crate::mysql::state::{Epoch, PositionReport, Record, ReportedPosition};
+use crate::mysql::state::{Epoch, EpochId, PositionReport, Record, ReportedPosition};
+
+/// A promotion from a possibly stale CIB advances the epoch number by this much, past the numbers that absent nodes may have used.
+/// Releases up to 1.0.0 compare only numbers, and would otherwise discard their own commits.
+const BRANCH_NUMBER_STEP: u64 = 1000;
 
 /// What a candidate knows besides its own server. It does not change while the promotion lasts.
 #[derive(Debug, Clone)]
@@ -17,6 +21,8 @@ pub(crate) struct Candidacy {
     /// The operator accepted, for this promotion alone, that something may be lost.
     pub(crate) loss_accepted: bool,
     pub(crate) epoch: Option<Epoch>,
+    /// Absent nodes that may have opened a later epoch. Empty if `epoch` is known to be the latest.
+    pub(crate) unseen_nodes: Vec<String>,
     /// The other nodes on which a server of this resource runs.
     pub(crate) survivors: Vec<String>,
     /// What they reported for this promotion.
@@ -45,6 +51,7 @@ impl Candidacy {
             policy,
             loss_accepted: false,
             epoch: None,
+            unseen_nodes: Vec::new(),
             survivors: Vec::new(),
             reports: Vec::new(),
             announced: true,
@@ -64,6 +71,7 @@ impl Candidacy {
         };
         let former = &epoch.node;
         match self.report_of(former).map(|report| &report.position) {
+            _ if !self.unseen_nodes.is_empty() => format!("booted without {}", self.unseen_nodes.join(", ")),
             _ if *former == self.own_name => "promoted again".to_owned(),
             Some(ReportedPosition::NoServer) => format!("the server of {former} had failed or was stopped"),
             Some(ReportedPosition::NoAnswer) => format!("the server of {former} did not answer"),
@@ -75,6 +83,31 @@ impl Candidacy {
     /// Whether a promotion that is not proven must be refused.
     pub(crate) fn must_be_proven(&self) -> bool {
         self.policy.loss == Loss::Never && !self.loss_accepted
+    }
+
+    /// A number that this node has not used, not even with data that was replaced and may come back.
+    pub(crate) fn next_number(&self, record: &Record) -> u64 {
+        let mut used = vec![last_part(record), record.last_opened()];
+        used.extend(record.replaced.as_deref().map(Record::last_opened));
+        if let Some(epoch) = &self.epoch {
+            used.extend([epoch.number, epoch.last_of_other_branch]);
+        }
+        let step = if self.unseen_nodes.is_empty() {
+            1
+        } else {
+            BRANCH_NUMBER_STEP
+        };
+        used.into_iter().max().unwrap_or_default() + step
+    }
+
+    /// An epoch of another branch in which a survivor took part, and whose primary cannot be compared.
+    pub(crate) fn branch_without_primary(&self) -> Option<&EpochId> {
+        let mut branches = self.compared().filter_map(|(node, _)| self.other_branch_of(node));
+        branches.find(|branch| self.compared().all(|(node, _)| *node != branch.primary))
+    }
+
+    fn other_branch_of(&self, node: &str) -> Option<&EpochId> {
+        self.report_of(node)?.other_branch.as_ref()
     }
 
     /// A new generation starts where the candidate's GTIDs do not describe its data: a node with the same GTIDs may have
@@ -113,8 +146,8 @@ impl Candidacy {
         own.into_iter().chain(others).cloned().collect()
     }
 
-    /// The survivors that took part in the last epoch, each with what it has. Transactions that only other nodes have were
-    /// confirmed to no client: a former primary that was not compared yet must not stop the others.
+    /// The survivors that took part in the last epoch or in another branch, each with what it has. Transactions that only other nodes
+    /// have were confirmed to no client: a former primary that was not compared yet must not stop the others.
     pub(crate) fn involved_survivors(&self) -> Vec<(&String, GtidState)> {
         self.survivors_that(|node, _| self.is_involved(node))
     }
@@ -134,7 +167,10 @@ impl Candidacy {
 
     fn is_involved(&self, node: &String) -> bool {
         let is_listed = |epoch: &Epoch| epoch.node == *node || epoch.ackers.contains_key(node);
-        !self.policy.semi_sync || !self.must_be_proven() || self.epoch.as_ref().is_none_or(is_listed)
+        !self.policy.semi_sync
+            || !self.must_be_proven()
+            || self.epoch.as_ref().is_none_or(is_listed)
+            || self.other_branch_of(node).is_some()
     }
 
     /// The list with which the next epoch opens: every node that may follow at once, under the number in its report. A node

@@ -1,6 +1,7 @@
 //! Whether a node has everything that counts of an epoch: what it confirmed as the primary, or acknowledged as a replica.
 
 use super::reason::Reason;
+use crate::mysql::config::{Loss, Policy};
 use crate::mysql::gtid::GtidState;
 use crate::mysql::state::{AckerStatus, Damage, Epoch, PositionReport, Record, ReportedPosition, Server};
 
@@ -41,7 +42,10 @@ pub(crate) fn report_for(
         let acker = status.map(|status| &status.acker).zip(epoch.ackers.get(node));
         epoch.node != node && acker.is_some_and(|(acker, listed)| acker.is_complete(*listed, epoch.number, &server))
     });
+    let last_epoch = status.and_then(|status| status.last_epoch.clone());
     PositionReport {
+        // A primary does not update its status.
+        other_branch: last_epoch.filter(|last| epoch.is_some_and(|epoch| epoch.node != node && epoch.excludes(last))),
         epoch: epoch.map_or(0, |epoch| epoch.number),
         position: match is_complete {
             _ if is_quarantined => ReportedPosition::Quarantined,
@@ -75,15 +79,27 @@ fn lost_as_primary(server: &Server, record: &Record, epoch: &Epoch) -> Option<Re
     }
 }
 
-/// Whether this node took part in a later epoch than the one in the cluster's configuration.
+/// Whether this node took part in an epoch that the one in the CIB does not descend from.
 pub(crate) fn reverted_epoch(record: &Record, epoch: &Epoch) -> Option<Reason> {
-    let (epoch, later) = (epoch.number, last_part(record));
-    (later > epoch).then_some(Reason::EpochReverted { epoch, later })
+    let later = last_part(record);
+    if later > epoch.number {
+        let epoch = epoch.number;
+        return Some(Reason::EpochReverted { epoch, later });
+    }
+    record.other_branch(Some(epoch)).map(Reason::OnOtherBranch)
 }
 
-/// The last epoch in which this node took part, as far as it knows; 0: none.
+/// The number of the last epoch in which this node took part, as far as it knows; 0: none.
 pub(crate) fn last_part(record: &Record) -> u64 {
-    record.acker.epoch.max(record.last_opened())
+    record
+        .acker
+        .epoch
+        .max(record.last_epoch().map_or(0, |last| last.number))
+}
+
+/// Whether no other node can have been promoted after `epoch`, except with an administrator's consent to a loss.
+pub(crate) fn is_sole_survivor(record: &Record, epoch: Option<&Epoch>, own_name: &str, policy: Policy) -> bool {
+    record.served_alone && policy.loss == Loss::Never && epoch.is_some_and(|epoch| epoch.node == own_name)
 }
 
 /// What a server has, with what the epoch says about the primary's history.

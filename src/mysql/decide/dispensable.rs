@@ -36,10 +36,7 @@ pub(crate) enum Surplus {
 
 /// Whether this former primary has not replicated since, and the primary has every transaction that it reported as committed.
 pub(crate) fn was_succeeded(record: &Record, epoch: &Epoch) -> bool {
-    record.epoch.is_some()
-        && !record.has_followed()
-        && !record.was_shutting_down
-        && epoch.succeeds(record.last_opened())
+    record.is_succeeded_by(epoch) && !record.has_followed() && !record.was_shutting_down
 }
 
 /// Whether its commit had to wait for a replica. An administrator can also write on a server that was demoted.
@@ -55,8 +52,9 @@ fn was_written_as_primary(extra: &Extra, record: &Record) -> bool {
 /// Whether a replica received these transactions from a former primary, whose successors provably have every committed one.
 fn arrived_late(lacking: &Position, record: &Record, epoch: &Epoch) -> bool {
     let received = &record.received_at_promotion;
+    let is_succeeded = record.followed.as_ref().is_some_and(|ended| epoch.succeeds(ended));
     // A union also compares MariaDB's server IDs.
-    epoch.succeeds(record.awaits_successor_of) && received.union(lacking) == *received
+    is_succeeded && received.union(lacking) == *received
 }
 
 /// The node's GTIDs without its own extra transactions, and what the primary lacks of the rest. None if that may include committed
@@ -97,6 +95,10 @@ pub(crate) fn judge(extras: &[Extra], record: &Record, epoch: &Epoch, memory_tab
 mod tests {
     use super::*;
 
+    fn ended() -> Epoch {
+        Epoch::unproven(4, "n1", "")
+    }
+
     #[test]
     fn a_replica_gives_up_only_what_it_had_received_by_a_proven_promotion() {
         let at = |text: &str| Position::parse(text).unwrap();
@@ -113,7 +115,7 @@ mod tests {
             ("0-1-9", "0-1-9", (7, true, 6), false),
         ] {
             let record = Record {
-                awaits_successor_of: 4,
+                followed: Some(ended().id()),
                 received_at_promotion: at(received),
                 ..Record::default()
             };
@@ -121,6 +123,7 @@ mod tests {
                 number,
                 proven,
                 unproven_before,
+                ancestry: Some(ended().ancestry_of_child()),
                 ..Epoch::default()
             };
             let is_late = arrived_late(&at(lacking), &record, &epoch);
@@ -143,11 +146,12 @@ mod tests {
             number,
             proven,
             unproven_before,
+            ancestry: Some(ended().ancestry_of_child()),
             ..Epoch::default()
         };
         let former = |change: &dyn Fn(&mut Record)| {
             let mut record = Record {
-                epoch: Some(epoch(4, true, 0)),
+                epoch: Some(ended()),
                 ..Record::default()
             };
             change(&mut record);
@@ -158,6 +162,7 @@ mod tests {
         let demoted_earlier = former(&|it| it.demoted_at = at("0-1-6"));
         let rejoined = former(&|it| it.own_transactions = Some(at("0-1-6")));
         let stopping = former(&|it| it.was_shutting_down = true);
+        let of_other_branch = former(&|it| it.epoch = Some(Epoch::unproven(4, "n2", "")));
         for (record, origin, epoch, is_dispensable) in [
             (&killed, Origin::Crashed, &next, true),
             (&demoted, Origin::Promoted, &next, true),
@@ -166,6 +171,7 @@ mod tests {
             (&demoted, Origin::Restarted, &next, false),
             (&demoted_earlier, Origin::Crashed, &next, false),
             (&rejoined, Origin::Crashed, &next, false),
+            (&of_other_branch, Origin::Crashed, &next, false),
             (&stopping, Origin::Crashed, &next, false),
             (&killed, Origin::Crashed, &epoch(5, false, 0), false),
             (&killed, Origin::Crashed, &epoch(6, true, 5), false),

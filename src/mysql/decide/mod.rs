@@ -7,6 +7,7 @@ pub(crate) mod audit;
 pub(crate) mod backlog;
 pub(crate) mod candidacy;
 pub(crate) mod completeness;
+mod condition;
 pub(crate) mod connectivity;
 pub(crate) mod dispensable;
 pub(crate) mod events;

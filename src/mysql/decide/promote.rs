@@ -128,6 +128,9 @@ fn forbidden(server: &Server, record: &Record, candidacy: &Candidacy) -> Option<
 
 /// Why the reports do not prove that no acknowledged transaction is missing; none: they do.
 pub(super) fn unproven(record: &Record, candidacy: &Candidacy) -> Option<Reason> {
+    if !candidacy.unseen_nodes.is_empty() {
+        return Some(Reason::BootedAlone(candidacy.unseen_nodes.join(" or ")));
+    }
     if let Some(cause) = &record.skipped
         && candidacy.policy.semi_sync
     {
@@ -143,6 +146,9 @@ pub(super) fn unproven(record: &Record, candidacy: &Candidacy) -> Option<Reason>
     };
     if let Some(reason) = reverted_epoch(record, epoch) {
         return Some(reason);
+    }
+    if let Some(branch) = candidacy.branch_without_primary() {
+        return Some(Reason::BranchWithoutPrimary(branch.clone()));
     }
     let complete = candidacy.complete_nodes();
     if complete.contains(&epoch.node) {

@@ -6,9 +6,8 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::code::Code;
 use crate::mysql::gtid::Position;
-use crate::mysql::state::{Condition, Cure, NO_FALLBACK_MS, ThreadError};
+use crate::mysql::state::{EpochId, NO_FALLBACK_MS, ThreadError};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Reason {
@@ -124,6 +123,16 @@ pub(crate) enum Reason {
     )]
     AheadOfPrimary { primary: String, extra: Position },
     #[error(
+        "quarantined: the history has branched: primary {primary} was promoted without knowing {branch}, and lacks this node's \
+         transactions up to {extra}, which may have been committed; copy the rows that you need to the primary before you \
+         rebuild this node"
+    )]
+    AheadOnOtherBranch {
+        primary: String,
+        extra: Position,
+        branch: EpochId,
+    },
+    #[error(
         "quarantined: this node received transactions up to {extra} that primary {primary} does not have, and has not \
          applied them; its relay log is kept: repair the applier, or extract them with mariadb-binlog"
     )]
@@ -210,6 +219,21 @@ pub(crate) enum Reason {
     )]
     EpochReverted { epoch: u64, later: u64 },
     #[error(
+        "start {0}: this node has booted alone, and cannot know what {0} committed while it was down; if that data is \
+         permanently lost: baton accept-loss"
+    )]
+    BootedAlone(String),
+    #[error(
+        "the history has branched: this node took part in {0}, and the last primary was promoted without knowing it; to serve \
+         this node's data, stop the nodes of the other branch with baton standby, then: baton accept-loss"
+    )]
+    OnOtherBranch(EpochId),
+    #[error(
+        "start {}: another node took part in {}, which the CIB does not know; if that data is permanently lost: baton accept-loss",
+        .0.primary, .0
+    )]
+    BranchWithoutPrimary(EpochId),
+    #[error(
         "the CIB has no epoch, but this node took part in epoch {part}: restore the cluster option \
          baton-RESOURCE-epoch, or start the servers on all nodes so that they can be compared; if one is permanently \
          lost: baton accept-loss"
@@ -257,120 +281,6 @@ pub(crate) enum Reason {
     /// Nobody can be promoted, and an attempt to follow the last primary failed as well.
     #[error("{reason} (now: {how})")]
     AndCannotFollow { reason: Box<Reason>, how: String },
-}
-
-impl Reason {
-    /// The same for the administrator's commands, on all nodes.
-    pub(crate) fn condition(&self) -> Condition {
-        Condition {
-            reason: self.to_string(),
-            quarantined: self.quarantines(),
-            cure: self.cure(),
-            code: self.code(),
-        }
-    }
-
-    pub(crate) fn code(&self) -> Code {
-        match self {
-            Reason::Mistake(_) => Code::InvalidParameter,
-            Reason::NotAnswering(_) => Code::ServerHung,
-            Reason::AgentRefused(_) => Code::AdminRefused,
-            Reason::WritableReplica | Reason::HasSuccessor { .. } | Reason::AdministratorsMayWrite => {
-                Code::WritableReplica
-            }
-            Reason::ReadOnlyPrimary => Code::ReadOnlyPrimary,
-            Reason::DiskStuck(_) => Code::DiskStuck,
-            Reason::DiskFull(_) => Code::DiskFull,
-            Reason::DiskUntested(_) => Code::DiskUntested,
-            Reason::WritesLocked => Code::WritesLocked,
-            Reason::Outdated(_) => Code::RestartNeeded,
-            Reason::MissingGtidSetting(_) => Code::GtidSettings,
-            Reason::NotDurable(_) => Code::NotDurable,
-            Reason::MayWrite(_) => Code::PrivilegedAccounts,
-            Reason::AccountsUnchecked => Code::MissingPrivileges,
-            Reason::CannotPing(_) => Code::NoConnectivity,
-            Reason::TooFewAckers { .. } | Reason::Alone(_) => Code::TooFewReplicas,
-            Reason::SemiSyncChanged => Code::SemiSyncChanged,
-            Reason::NoSemiSync => Code::NoSemiSync,
-            Reason::ReceiverFailed(_) => Code::ReceiverFailed,
-            Reason::ApplierFailed(_) => Code::ApplierFailed,
-            Reason::ReplicationStopped => Code::ReplicationStopped,
-            Reason::Lagging(_) => Code::Lagging,
-            Reason::ApplierBlocked(_) => Code::ApplierBlocked,
-            Reason::Filtered(_) => Code::Filtered,
-            Reason::Skipped(_) => Code::SkippedTransactions,
-            Reason::CannotFollow { .. } | Reason::NotConnected { .. } => Code::CannotFollow,
-            Reason::WrittenOnReplica { .. } => Code::ErrantTransactions,
-            Reason::AheadOfPrimary { .. } | Reason::ReceivedBeyondPrimary { .. } | Reason::Diverged { .. } => {
-                Code::Diverged
-            }
-            Reason::DamagedTables => Code::DamagedTables,
-            Reason::LostOwnTransactions(_) | Reason::CannotFetchOwn(_) => Code::LostOwnTransactions,
-            Reason::NoPosition(_) => Code::NoGtidPosition,
-            Reason::GtidsReset | Reason::OlderGeneration => Code::GtidsReset,
-            Reason::Quarantined => Code::Quarantined,
-            Reason::NotAnnounced => Code::NotAnnounced,
-            Reason::OtherPrimary(_) => Code::OtherPrimary,
-            Reason::FormerPrimaryServes(_) => Code::FormerPrimaryWritable,
-            Reason::NoReport { .. } => Code::NoReport,
-            Reason::BetterSurvivor(_) => Code::BetterSurvivor,
-            Reason::Vetoed(_) => Code::Vetoed,
-            Reason::StillExecuting(_) => Code::ApplyingBacklog,
-            Reason::NotProven { .. } | Reason::OlderThanEpoch { .. } | Reason::AckerIncomplete { .. } => {
-                Code::NotProven
-            }
-            Reason::EpochReverted { .. } => Code::EpochReverted,
-            Reason::EpochForgotten { .. } => Code::EpochMissing,
-            Reason::SurvivorStuck { .. } => Code::SurvivorStuck,
-            Reason::StoppedWithBacklog(_) => Code::UnappliedRelayLog,
-            Reason::BacklogDeleted(_) => Code::RelayLogDeleted,
-            Reason::PrimaryIncomplete { .. } => Code::PrimaryIncomplete,
-            Reason::Unasked { .. } => Code::AgentError,
-            Reason::AndCannotFollow { reason, .. } => reason.code(),
-        }
-    }
-
-    /// The command that helps, where there is one.
-    pub(crate) fn cure(&self) -> Option<Cure> {
-        match self {
-            Reason::ApplierFailed(_) => Some(Cure::Repair),
-            Reason::ReceiverFailed(error) if error.is_missing_binlog() => Some(Cure::Rebuild),
-            Reason::Outdated(_) => Some(Cure::Restart),
-            Reason::WrittenOnReplica { .. } | Reason::Skipped(_) => Some(Cure::Rebuild),
-            Reason::NotProven { .. }
-            | Reason::AckerIncomplete { .. }
-            | Reason::PrimaryIncomplete { .. }
-            | Reason::OlderThanEpoch { .. }
-            | Reason::EpochForgotten { .. }
-            | Reason::EpochReverted { .. }
-            | Reason::StoppedWithBacklog(_)
-            | Reason::NoReport { .. } => Some(Cure::AcceptLoss),
-            Reason::AndCannotFollow { reason, .. } => reason.cure(),
-            Reason::Unasked { also, .. } => also.as_ref()?.cure(),
-            _ => self.quarantines().then_some(Cure::Rebuild),
-        }
-    }
-
-    /// Whether `baton accept-loss` overrides this refusal of a promotion, even where a better command exists.
-    pub(crate) fn yields_to_accepted_loss(&self) -> bool {
-        self.cure() == Some(Cure::AcceptLoss) || matches!(self, Reason::ApplierFailed(_) | Reason::Skipped(_))
-    }
-
-    /// Whether this node serves nobody and is not promoted, until its data are made anew.
-    fn quarantines(&self) -> bool {
-        match self {
-            Reason::AheadOfPrimary { .. }
-            | Reason::ReceivedBeyondPrimary { .. }
-            | Reason::GtidsReset
-            | Reason::OlderGeneration
-            | Reason::DamagedTables
-            | Reason::LostOwnTransactions(_)
-            | Reason::NoPosition(_)
-            | Reason::Quarantined => true,
-            Reason::Unasked { also, .. } => also.as_ref().is_some_and(|reason| reason.quarantines()),
-            _ => false,
-        }
-    }
 }
 
 fn not_proven(epoch: u64, primary: &str, absent: &[String], incomplete: &[String]) -> String {

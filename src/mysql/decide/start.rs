@@ -17,7 +17,7 @@ pub(crate) enum Recovery {
 /// commits must have waited for a replica. Otherwise this node may have the only copy of a confirmed transaction.
 pub(crate) fn recovery(record: &Record, epoch: Option<&Epoch>, own_name: &str, policy: Policy) -> Recovery {
     let crashed_primary = record.role == Role::Primary;
-    let succeeded = epoch.is_some_and(|epoch| epoch.node != own_name && epoch.succeeds(record.last_opened()));
+    let succeeded = epoch.is_some_and(|epoch| epoch.node != own_name && record.is_succeeded_by(epoch));
     if policy.semi_sync && crashed_primary && succeeded {
         Recovery::Truncate
     } else {

@@ -48,6 +48,7 @@ pub(crate) fn takeover(
     let replica_status = if was_primary { None } else { candidate.status };
     let record = Record {
         skipped: replica_status.and_then(|status| status.skipped.clone()),
+        followed: replica_status.and_then(|status| status.last_epoch.clone()),
         acker: candidate.status.map(|status| status.acker.clone()).unwrap_or_default(),
         quarantined: candidate.quarantined,
         ..Record::default()

@@ -125,7 +125,7 @@ pub(crate) fn relay_log(threads: &[u64]) -> RelayLog {
 pub(crate) fn record(role: Role) -> Record {
     Record {
         role,
-        epoch: Some(epoch("n2", 3, "")),
+        epoch: Some(epoch("n2", if role == Role::Primary { 3 } else { 2 }, "")),
         acker: Acker {
             used: Some(1),
             number: 1,
@@ -161,7 +161,7 @@ pub(crate) fn epoch(node: &str, number: u64, position: &str) -> Epoch {
         required: 1,
         baseline: list(position),
         version: 1,
-        generation: 0,
+        ..Epoch::default()
     }
 }
 

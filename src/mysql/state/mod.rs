@@ -5,6 +5,7 @@
 mod backlog;
 mod backup;
 mod condition;
+mod epoch;
 mod events;
 pub(crate) mod format;
 pub(crate) mod format1;
@@ -16,7 +17,6 @@ mod record;
 mod sample;
 mod semi_sync;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -26,6 +26,7 @@ use crate::sys::process::Process;
 pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
 pub(crate) use backup::{BackupReport, BackupSettings, Restorable};
 pub(crate) use condition::{ActionFailure, Condition, Cure, FailedAction};
+pub(crate) use epoch::{Epoch, EpochId};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};
 pub(crate) use hooks::{Hook, HookFailure};
 pub(crate) use notices::{DiskUsage, Notices, StoppedEvent};
@@ -193,59 +194,6 @@ impl Server {
     }
 }
 
-/// The time of one primary. Stored in the cluster's configuration, which survives an outage of all nodes.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Epoch {
-    pub(crate) number: u64,
-    pub(crate) node: String,
-    pub(crate) server_id: u32,
-    /// What the primary had executed when it was promoted.
-    pub(crate) position: Position,
-    pub(crate) opened_at: String,
-    /// The primary before, and why there was a promotion, in words for `baton history`.
-    #[serde(default)]
-    pub(crate) former: Option<String>,
-    #[serde(default)]
-    pub(crate) cause: String,
-    /// Which nodes the primary was compared with, in words.
-    pub(crate) evidence: String,
-    /// Whether the promotion proved that no acknowledged transaction is missing.
-    #[serde(default)]
-    pub(crate) proven: bool,
-    /// The last epoch before this one whose promotion was not proven; 0 when all were.
-    #[serde(default)]
-    pub(crate) unproven_before: u64,
-    /// The replicas that may acknowledge, each with its number, see docs/proof.md.
-    pub(crate) ackers: BTreeMap<String, u64>,
-    /// How many of them received each transaction that was confirmed after the baseline; 0: perhaps only the primary has it.
-    pub(crate) required: usize,
-    /// What the primary had when `ackers` or `required` changed last. A successor must have all of it.
-    pub(crate) baseline: Position,
-    /// How often they changed.
-    pub(crate) version: u64,
-    /// Counts the breaks in the cluster's GTID history, such as RESET MASTER on a primary. GTIDs of different generations
-    /// cannot be compared.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub(crate) generation: u64,
-}
-
-fn is_zero(number: &u64) -> bool {
-    *number == 0
-}
-
-impl Epoch {
-    /// The last epoch up to this one whose promotion was not proven; 0 when all were.
-    pub(crate) fn last_unproven(&self) -> u64 {
-        if self.proven { self.unproven_before } else { self.number }
-    }
-
-    /// Whether this epoch came after `earlier` and every promotion since was proven. Then its primary has everything that
-    /// was acknowledged in the earlier one.
-    pub(crate) fn succeeds(&self, earlier: u64) -> bool {
-        self.number > earlier && self.last_unproven() <= earlier
-    }
-}
-
 /// What a replica asks of the primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -271,6 +219,9 @@ pub(crate) struct AckerStatus {
     /// [`Record::skipped`].
     #[serde(default)]
     pub(crate) skipped: Option<String>,
+    /// [`Record::last_epoch`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) last_epoch: Option<EpochId>,
 }
 
 impl AckerStatus {
@@ -290,6 +241,9 @@ pub(crate) struct PositionReport {
     pub(crate) position: ReportedPosition,
     /// The number under which this node may acknowledge to the next primary; 0: none.
     pub(crate) number: u64,
+    /// [`Record::other_branch`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) other_branch: Option<EpochId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Epoch, LogFile, Server};
+use super::{Epoch, EpochId, LogFile, Server};
 use crate::mysql::gtid::Position;
 
 /// Which role this node last took.
@@ -76,6 +76,12 @@ pub(crate) struct Record {
     /// This server's release series, if it differs from that of the primary that it follows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) series: Option<Series>,
+    /// The epoch whose primary this replica last began to follow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) followed: Option<EpochId>,
+    /// This node has served without semi-sync while all others were off, and none of them has joined since.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) served_alone: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -114,6 +120,22 @@ impl Record {
     /// The last epoch that this node opened; 0 when it never was primary.
     pub(crate) fn last_opened(&self) -> u64 {
         self.epoch.as_ref().map_or(0, |epoch| epoch.number)
+    }
+
+    /// The last epoch in which this node is known to have taken part.
+    pub(crate) fn last_epoch(&self) -> Option<EpochId> {
+        self.followed.clone().or_else(|| self.epoch.as_ref().map(Epoch::id))
+    }
+
+    /// This node's last epoch, if the cluster's does not descend from it.
+    pub(crate) fn other_branch(&self, cluster: Option<&Epoch>) -> Option<EpochId> {
+        let last = self.last_epoch()?;
+        cluster?.excludes(&last).then_some(last)
+    }
+
+    /// Whether `epoch` [succeeds](Epoch::succeeds) this node's last one as primary.
+    pub(crate) fn is_succeeded_by(&self, epoch: &Epoch) -> bool {
+        self.epoch.as_ref().is_some_and(|own| epoch.succeeds(&own.id()))
     }
 
     /// The record of a node that has other data now, for example those of a backup: empty, unless it had these data before. No

@@ -49,6 +49,7 @@ fn report_position(resource: &Resource<'_>) -> Result<()> {
     }
     match position(resource, epoch.as_ref()) {
         Ok((position, number)) => resource.cluster.report_position(&PositionReport {
+            other_branch: resource.store.record()?.other_branch(epoch.as_ref()),
             epoch: epoch.map_or(0, |epoch| epoch.number),
             position,
             number,
@@ -80,7 +81,11 @@ fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedP
     }
     if let Some(epoch) = epoch {
         acknowledge::note_completion(resource, &server, epoch)?;
-        resource.remember(|record| record.awaits_successor_of = epoch.number)?;
+        let is_alone = resource.context.notify.survivors() == [resource.cluster.own_name()];
+        resource.remember(|record| {
+            record.awaits_successor_of = epoch.number;
+            record.served_alone &= is_alone;
+        })?;
     }
     let incomplete = epoch.and_then(|epoch| incompleteness(&server, &record, epoch, resource.cluster.own_name()));
     let number = next_number(resource, &server, &record, epoch);
@@ -162,7 +167,7 @@ fn note_late_transactions(resource: &Resource<'_>) -> Result<()> {
     let (record, epoch) = (resource.store.record()?, resource.cluster.epoch()?);
     let ended = record.awaits_successor_of;
     // The proof says nothing about what a replica has from an earlier epoch.
-    let took_part = ended > 0 && record.acker.epoch == ended;
+    let took_part = ended > 0 && record.acker.epoch == ended && record.other_branch(epoch.as_ref()).is_none();
     let Some(epoch) = epoch.filter(|epoch| took_part && epoch.proven && epoch.number == ended + 1) else {
         return Ok(());
     };
@@ -173,7 +178,10 @@ fn note_late_transactions(resource: &Resource<'_>) -> Result<()> {
     if epoch.position.reaches(&received) {
         return Ok(());
     }
-    resource.remember(|record| record.received_at_promotion = received)
+    resource.remember(|record| {
+        record.received_at_promotion = received;
+        record.followed = epoch.parent();
+    })
 }
 
 /// Before a replica stops, it sends its readers away, and the primary stops waiting for it. Either change makes Pacemaker

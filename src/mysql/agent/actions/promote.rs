@@ -265,8 +265,9 @@ fn open(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candid
 fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, proof: Proof) -> Result<Epoch> {
     let ended = candidacy.epoch.as_ref();
     let position = server.gtids.resume_position();
+    let record = resource.store.record()?;
     Ok(Epoch {
-        number: ended.map_or(0, |epoch| epoch.number) + 1,
+        number: candidacy.next_number(&record),
         node: resource.cluster.own_name().to_owned(),
         server_id: server.server_id,
         opened_at: clock::utc_stamp(),
@@ -280,7 +281,9 @@ fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, p
         baseline: position.clone(),
         position,
         version: 1,
-        generation: candidacy.next_generation(&resource.store.record()?),
+        generation: candidacy.next_generation(&record),
+        ancestry: ended.map(Epoch::ancestry_of_child),
+        last_of_other_branch: 0,
     })
 }
 
@@ -295,6 +298,7 @@ fn primary_record(old: &Record, server: &Server, epoch: Epoch, risk: Option<Risk
         risk,
         generation: epoch.generation,
         primary_binlog: binlog,
+        served_alone: old.served_alone,
         epoch: Some(epoch),
         acker,
         ..Record::default()

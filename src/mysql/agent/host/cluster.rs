@@ -86,6 +86,24 @@ impl Host<'_> {
         })
     }
 
+    /// Called after a promotion, which makes this node's CIB the current one.
+    pub(crate) fn note_current_cib(&self) -> Result<()> {
+        self.tell(Cluster::note_current_cib)
+    }
+
+    /// Called by each monitor of a primary, and acts once for each change of the epoch.
+    pub(crate) fn outrank_absent_cibs(&self) -> Result<()> {
+        let Some(epoch) = self.record()?.epoch else {
+            return Ok(());
+        };
+        let change = format!("{}.{}", epoch.number, epoch.version);
+        if self.is_marked("outranked", &change)? {
+            return Ok(());
+        }
+        self.tell(Cluster::outrank_absent_cibs)?;
+        self.mark_as("outranked", &change)
+    }
+
     /// Does nothing without a cluster.
     pub(super) fn tell(&self, how: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> {
         self.cluster.as_ref().map_or(Ok(()), how)
@@ -120,6 +138,10 @@ impl ClusterState for Host<'_> {
         Ok(Some(stored.into_epoch()))
     }
 
+    fn unseen_nodes(&self) -> Result<Vec<String>> {
+        self.cluster.as_ref().map_or(Ok(Vec::new()), Cluster::unseen_nodes)
+    }
+
     fn store_epoch(&self, epoch: &Epoch) -> Result<()> {
         self.set_option(&self.fact("epoch"), &versioned(epoch))
     }
@@ -136,11 +158,9 @@ impl ClusterState for Host<'_> {
                 false
             }
         };
-        let others: Vec<&String> = running.online.iter().filter(|node| *node != self.own_name()).collect();
-        // A node that is neither online nor off may have quorum together with others.
-        let all_off = others.is_empty() && running.active.iter().all(|node| node == self.own_name());
+        let mut others = running.online.iter().filter(|node| *node != self.own_name());
         // Quorum comes last: a write waits for a new membership, in which this node and its peer may be a minority.
-        Ok(all_off || (others.into_iter().any(has) && cluster.has_quorum()?))
+        Ok(running.has_only(self.own_name()) || (others.any(has) && cluster.has_quorum()?))
     }
 
     fn accepted_loss(&self) -> Result<Option<u64>> {

@@ -17,8 +17,13 @@ impl Host<'_> {
         if !self.config.rebuilds || cure != Some(Cure::Rebuild) || !self.is_time("rebuild")? {
             return Ok(());
         }
+        let (record, epoch) = (self.record()?, self.epoch()?);
+        // Another branch has commits that no administrator has seen yet.
+        if record.other_branch(epoch.as_ref()).is_some() {
+            return Ok(());
+        }
         // An import may still be running, and the rest of it would be missing from the copy.
-        if self.record()?.broken_history(self.epoch()?.as_ref()) == Some(Reason::OlderGeneration) {
+        if record.broken_history(epoch.as_ref()) == Some(Reason::OlderGeneration) {
             return Ok(());
         }
         let path = directory(self.instance()).join("rebuild.log");

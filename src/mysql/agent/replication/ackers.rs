@@ -66,17 +66,31 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<St
         }
         findings.unacknowledged = is_undelivered(resource, server, own);
     }
+    update(resource, server, gone, findings)
+}
+
+fn update(
+    resource: &Resource<'_>,
+    server: &Server,
+    gone: &BTreeSet<String>,
+    mut findings: Findings,
+) -> Result<Checked> {
     for _ in 0..STEPS {
         let record = resource.store.record()?;
         let Some(own) = &record.epoch else { break };
         match compare_epochs(resource.cluster.epoch()?, own) {
             ClusterEpoch::Later(epoch) => return Ok(Checked::Superseded(epoch)),
+            ClusterEpoch::OtherBranch(other) if serves(resource, &other) => return Ok(Checked::Superseded(other)),
             // A primary that accepts no writes has nothing to add.
-            ClusterEpoch::Older if server.read_only => break,
+            ClusterEpoch::Older | ClusterEpoch::OtherBranch(_) if server.read_only => break,
+            ClusterEpoch::OtherBranch(other) => {
+                replace_other_branch(resource, own, &other)?;
+                continue;
+            }
             ClusterEpoch::Older => write_back(resource, own)?,
             ClusterEpoch::Own => {}
         }
-        if !step(resource, &record, own, gone, &mut findings)? {
+        if !step(resource, own, gone, &mut findings)? {
             break;
         }
     }
@@ -91,8 +105,28 @@ pub(crate) fn restore_epoch(resource: &Resource<'_>, record: &Record) -> Result<
     let Some(own) = &record.epoch else { return Ok(()) };
     match compare_epochs(resource.cluster.epoch()?, own) {
         ClusterEpoch::Older => write_back(resource, own),
-        ClusterEpoch::Own | ClusterEpoch::Later(_) => Ok(()),
+        ClusterEpoch::OtherBranch(other) if !serves(resource, &other) => replace_other_branch(resource, own, &other),
+        ClusterEpoch::Own | ClusterEpoch::Later(_) | ClusterEpoch::OtherBranch(_) => Ok(()),
     }
+}
+
+/// Whether the primary of this epoch accepts writes.
+fn serves(resource: &Resource<'_>, epoch: &Epoch) -> bool {
+    resource
+        .cluster
+        .ask(&epoch.node, ASK)
+        .is_ok_and(|server| !server.read_only)
+}
+
+/// The branch that clients are using continues, whichever CIB Pacemaker has adopted.
+fn replace_other_branch(resource: &Resource<'_>, own: &Epoch, other: &Epoch) -> Result<()> {
+    log::warning(&format!("the CIB has {}, which belongs to another branch", other.id()));
+    let epoch = Epoch {
+        last_of_other_branch: other.number,
+        ..own.clone()
+    };
+    resource.remember(|record| record.epoch = Some(epoch.clone()))?;
+    write_back(resource, &epoch)
 }
 
 fn write_back(resource: &Resource<'_>, own: &Epoch) -> Result<()> {
@@ -104,18 +138,14 @@ fn write_back(resource: &Resource<'_>, own: &Epoch) -> Result<()> {
 }
 
 /// Makes one change; returns whether there may be more to do.
-fn step(
-    resource: &Resource<'_>,
-    record: &Record,
-    own: &Epoch,
-    gone: &BTreeSet<String>,
-    findings: &mut Findings,
-) -> Result<bool> {
+fn step(resource: &Resource<'_>, own: &Epoch, gone: &BTreeSet<String>, findings: &mut Findings) -> Result<bool> {
     let mut statuses = resource.cluster.acker_statuses()?;
     // A part of the cluster without quorum decides nothing.
     let Some(running) = resource.cluster.running()? else {
         return Ok(false);
     };
+    let is_alone = running.has_only(resource.cluster.own_name());
+    resource.remember(|record| record.served_alone = is_alone && own.required == 0)?;
     statuses.retain(|node, _| running.active.contains(node));
     // A node that is about to be fenced is announced too, and may still win the race.
     findings.stopping.retain(|node| running.online.contains(node));
@@ -151,7 +181,7 @@ fn step(
                 version: own.version + 1,
                 ..own.clone()
             };
-            write(resource, record, epoch, unacknowledged)?;
+            write(resource, epoch, unacknowledged)?;
             findings.unacknowledged = false;
         }
         ListStep::WaitFor(fewer) if fewer < server.semi_sync.waits_for() => {
@@ -187,7 +217,7 @@ fn wait_for(database: &mut dyn Database, acknowledgements: usize) -> Result<()> 
 }
 
 /// Writes this node's own copy first: if the cluster does not get it, the next monitor notices the difference.
-fn write(resource: &Resource<'_>, record: &Record, epoch: Epoch, unacknowledged: u64) -> Result<()> {
+fn write(resource: &Resource<'_>, epoch: Epoch, unacknowledged: u64) -> Result<()> {
     let names: Vec<&str> = epoch.ackers.keys().map(String::as_str).collect();
     log::info(&format!(
         "each transaction after {} commits once {} of these replicas have received it: {}",
@@ -195,10 +225,9 @@ fn write(resource: &Resource<'_>, record: &Record, epoch: Epoch, unacknowledged:
         epoch.required,
         names.join(", ")
     ));
-    resource.store.store_record(&Record {
-        epoch: Some(epoch.clone()),
-        unacknowledged,
-        ..record.clone()
+    resource.remember(|record| {
+        record.epoch = Some(epoch.clone());
+        record.unacknowledged = unacknowledged;
     })?;
     resource
         .cluster

@@ -204,6 +204,7 @@ pub(crate) fn publish(resource: &Resource<'_>, request: Request) -> Result<()> {
     resource.cluster.publish_acker_status(&AckerStatus {
         quarantined: record.quarantined || record.is_barred_by_skips(resource.config.policy),
         generation: (!record.is_new()).then_some(record.generation),
+        last_epoch: record.last_epoch(),
         skipped: record.skipped,
         acker: record.acker,
         request,

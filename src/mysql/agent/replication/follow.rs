@@ -35,6 +35,11 @@ pub(crate) fn run(resource: &Resource<'_>, primary: &str, epoch: Option<&Epoch>)
     }
     // Asked before anything is stopped: where no primary serves, this replica must keep its threads.
     let theirs = serving(resource, primary)?;
+    if epoch.is_some_and(|epoch| epoch.node != primary) {
+        return Err(Error::State(format!(
+            "waiting for {primary} to restore its epoch in the CIB"
+        )));
+    }
     let server = adopt_backup_position(resource, &record, server)?;
     if let Some(reason) = unusable_data(resource, &record, &server, &theirs, primary)? {
         return quarantine(resource, reason, epoch);
@@ -234,7 +239,12 @@ fn await_number(
 fn quarantine(resource: &Resource<'_>, reason: Reason, epoch: Option<&Epoch>) -> Result<Option<Reason>> {
     resource.remember(|record| record.quarantined = true)?;
     acknowledge::leave(resource, epoch)?;
-    Ok(Some(reason))
+    Ok(Some(match (reason, resource.store.record()?.other_branch(epoch)) {
+        (Reason::AheadOfPrimary { primary, extra }, Some(branch)) => {
+            Reason::AheadOnOtherBranch { primary, extra, branch }
+        }
+        (reason, _) => reason,
+    }))
 }
 
 fn remember_following(record: &mut Record, own_transactions: Position, epoch: Option<&Epoch>) {
@@ -246,6 +256,8 @@ fn remember_following(record: &mut Record, own_transactions: Position, epoch: Op
     record.received_at_promotion = Position::default();
     record.generation = epoch.map_or(0, |epoch| epoch.generation);
     record.awaits_successor_of = 0;
+    record.served_alone = false;
+    record.followed = epoch.map(Epoch::id).or(record.followed.take());
     record.own_transactions = Some(own_transactions);
     if let Some(epoch) = epoch.filter(|_| record.acker.number > 0) {
         // The replica may have been connected since before this primary was promoted again, and acknowledge.

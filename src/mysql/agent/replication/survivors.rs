@@ -7,7 +7,7 @@ use super::acknowledge;
 use crate::error::{Error, Result};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::candidacy::Candidacy;
-use crate::mysql::decide::completeness::{incompleteness, report_for};
+use crate::mysql::decide::completeness::{incompleteness, is_sole_survivor, report_for};
 use crate::mysql::decide::monitor::Prospect;
 use crate::mysql::decide::promote::{Promotion, next_step};
 use crate::mysql::state::{Epoch, PositionReport, ReportedPosition, Request, Server};
@@ -43,7 +43,10 @@ pub(crate) fn prospect(resource: &Resource<'_>, server: &Server, epoch: Option<&
     let Some(running) = running.filter(|running| running.primary.is_none()) else {
         return Ok(Prospect::Unknown);
     };
-    if let Some(epoch) = epoch.filter(|epoch| !running.active.contains(&epoch.node)) {
+    if resource.store.record()?.other_branch(epoch).is_some() {
+        // The other candidates must compare themselves with this node.
+        acknowledge::publish(resource, Request::Number(resource.store.record()?.acker.number))?;
+    } else if let Some(epoch) = epoch.filter(|epoch| !running.active.contains(&epoch.node)) {
         acknowledge::note_completion(resource, server, epoch)?;
         // The other nodes decide by it, and a stop of this node withdraws it.
         acknowledge::publish(resource, Request::Number(resource.store.record()?.acker.number))?;
@@ -77,7 +80,12 @@ fn comparison(
     if loss_accepted && record.is_distrusted(epoch.as_ref(), resource.config.policy) {
         better_survivor = survivor_with_more(resource, server, record.generation, &reports)?;
     }
+    let mut unseen_nodes = Vec::new();
+    if epoch.is_some() && !is_sole_survivor(&record, epoch.as_ref(), own_name, resource.config.policy) {
+        unseen_nodes = resource.cluster.unseen_nodes()?;
+    }
     Ok(Candidacy {
+        unseen_nodes,
         better_survivor,
         own_name: own_name.to_owned(),
         loss_accepted,

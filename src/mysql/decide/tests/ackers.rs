@@ -35,6 +35,7 @@ fn listing(numbers: &[(&str, u64)], required: usize) -> Epoch {
 fn next(epoch: &Epoch, requests: &[(&str, Request)], gone: &[&str], semi_sync: &SemiSync, stalled: bool) -> ListStep {
     let status = |(node, request): &(&str, Request)| {
         let status = AckerStatus {
+            last_epoch: None,
             acker: Acker::default(),
             request: *request,
             quarantined: false,
@@ -202,10 +203,20 @@ fn an_older_configuration_is_told_from_a_later_epoch() {
     assert_eq!(compare_epochs(None, &own), ClusterEpoch::Older);
     assert_eq!(compare_epochs(Some(epoch("n1", 3, "")), &own), ClusterEpoch::Older);
     assert_eq!(compare_epochs(Some(epoch("n2", 2, "")), &own), ClusterEpoch::Older);
-    for later in [epoch("n2", 3, ""), epoch("n2", 4, "")] {
+    let child_of = |parent: &Epoch| Epoch {
+        ancestry: Some(parent.ancestry_of_child()),
+        ..epoch("n2", 4, "")
+    };
+    for later in [child_of(&own), epoch("n2", 4, "")] {
         assert_eq!(
             compare_epochs(Some(later.clone()), &own),
             ClusterEpoch::Later(Box::new(later))
+        );
+    }
+    for other in [epoch("n2", 3, ""), child_of(&epoch("n2", 3, ""))] {
+        assert_eq!(
+            compare_epochs(Some(other.clone()), &own),
+            ClusterEpoch::OtherBranch(Box::new(other))
         );
     }
 }

@@ -70,7 +70,7 @@ fn judged(record: &Record, position: &str) -> Option<Reason> {
 
 #[test]
 fn a_primary_is_judged_by_how_its_epoch_began() {
-    assert_eq!(judged(&record(Role::Replica), "0-1-5"), None);
+    assert_eq!(judged(&record(Role::Primary), "0-1-5"), None);
     let elsewhere = Record {
         epoch: None,
         ..record(Role::Replica)
@@ -110,7 +110,7 @@ fn a_primary_is_judged_by_the_settings_with_which_it_ran() {
     );
     let crashed = Record {
         damage: damage(&risk, "next boot"),
-        ..record(Role::Replica)
+        ..record(Role::Primary)
     };
     assert!(
         judged(&crashed, "0-1-5")

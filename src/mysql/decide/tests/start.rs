@@ -1,4 +1,4 @@
-//! How a server is started after a crash, and what epochs remember of each other.
+//! How a server is started after a crash.
 
 use super::*;
 use crate::mysql::decide::start::*;
@@ -8,7 +8,12 @@ fn only_a_crashed_primary_with_a_proven_successor_truncates_its_binary_log() {
     let crashed = record(Role::Primary);
     let begin = |record: &Record, epoch: Option<&Epoch>| recovery(record, epoch, "n2", POLICY);
     let (truncate, commit) = (Recovery::Truncate, Recovery::Commit);
-    let successor = epoch("n1", 4, "");
+    let child_of = |parent: &str| Epoch {
+        ancestry: Some(epoch(parent, 3, "").ancestry_of_child()),
+        ..epoch("n1", 4, "")
+    };
+    let successor = child_of("n2");
+    assert_eq!(begin(&crashed, Some(&child_of("n1"))), commit, "another branch");
     assert_eq!(begin(&crashed, Some(&successor)), truncate);
     assert_eq!(begin(&crashed, None), commit, "no successor");
     assert_eq!(begin(&crashed, Some(&epoch("n2", 3, ""))), commit, "own epoch");
@@ -29,7 +34,8 @@ fn only_a_crashed_primary_with_a_proven_successor_truncates_its_binary_log() {
     );
     let later = |unproven_before| Epoch {
         unproven_before,
-        ..epoch("n1", 6, "")
+        number: 6,
+        ..successor.clone()
     };
     assert_eq!(
         begin(&crashed, Some(&later(5))),
@@ -50,19 +56,4 @@ fn only_a_crashed_primary_with_a_proven_successor_truncates_its_binary_log() {
         commit,
         "no replica acknowledged"
     );
-}
-
-#[test]
-fn a_promotion_that_was_not_proven_is_remembered_by_later_epochs() {
-    let unproven = Epoch {
-        proven: false,
-        ..epoch("n1", 4, "")
-    };
-    let next = |last: &Epoch| Epoch {
-        unproven_before: last.last_unproven(),
-        ..epoch("n3", last.number + 1, "")
-    };
-    let (fifth, sixth) = (next(&unproven), next(&next(&unproven)));
-    assert_eq!((fifth.last_unproven(), sixth.last_unproven()), (4, 4));
-    assert!(!sixth.succeeds(3) && sixth.succeeds(4) && sixth.succeeds(5) && !sixth.succeeds(6));
 }
