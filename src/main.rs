@@ -23,6 +23,7 @@ mod context;
 mod context_cache;
 mod error;
 mod fence;
+mod fence_device;
 mod floating_ip;
 mod format;
 mod health;
@@ -38,6 +39,7 @@ mod platform;
 mod redact;
 mod remote;
 mod serve;
+mod services;
 mod setup;
 mod sys;
 

@@ -5,6 +5,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crate::cluster::last_published;
+use crate::cluster::topology::Topology;
 use crate::context::{self, PATIENT};
 use crate::context_cache::ContextCache;
 use crate::error::Result;
@@ -14,6 +15,8 @@ use crate::mysql::heals_itself;
 use crate::operations::backup;
 use crate::operations::heal::Healer;
 use crate::output;
+use crate::services::fence_check::FenceCheck;
+use crate::services::{absent_peer, fallback};
 use crate::sys::deadline::Deadline;
 
 /// Between two looks at a healthy node, unless its agent has news, and at one that needs a repair.
@@ -50,6 +53,8 @@ pub(crate) fn run() -> Result<Health> {
 struct Worker {
     cache: ContextCache,
     healer: Healer,
+    fence_check: FenceCheck,
+    fallback: Option<JoinHandle<()>>,
     /// A thread of its own, because a rebuild takes long.
     backups: Option<JoinHandle<()>>,
     last_error: Option<String>,
@@ -71,6 +76,13 @@ impl Worker {
         if takes_part && self.backups.as_ref().is_none_or(JoinHandle::is_finished) {
             let resource = resource.to_owned();
             self.backups = Some(std::thread::spawn(move || backup::service::run(&resource)));
+        }
+        self.fence_check.step(context);
+        if has_server && context.topology() == Topology::SinglePrimary {
+            let (resource, node) = (resource.to_owned(), context.own_name.clone());
+            self.fallback
+                .get_or_insert_with(|| std::thread::spawn(move || fallback::run(&resource, &node)));
+            absent_peer::step(context)?;
         }
         if heals_itself(&context.resource) {
             self.healer.step(context)?;

@@ -43,6 +43,11 @@ impl Cluster {
         self.publish(name, Some(value), &[]).map(drop)
     }
 
+    /// Sets an attribute of this node from outside an action. An empty value deletes it.
+    pub(crate) fn replace_attribute(&self, name: &str, value: &str) -> Result<()> {
+        self.write(name, Some(value).filter(|value| !value.is_empty()), &[])
+    }
+
     /// Deletes an attribute of this node that a command has set.
     pub(crate) fn delete_attribute(&self, name: &str) -> Result<()> {
         self.write(name, None, &[])

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use super::xml::Element;
 use super::{Cluster, PROPERTY_SET, Tools};
@@ -105,6 +105,10 @@ impl Configuration {
         Configuration::parse(&String::from_utf8_lossy(&bytes), ON_DISK)
     }
 
+    pub(crate) fn changed_on_disk_at() -> Option<SystemTime> {
+        Path::new(ON_DISK).metadata().ok()?.modified().ok()
+    }
+
     pub(crate) fn parse(xml: &str, from: &str) -> Result<Configuration> {
         let root = Element::parse(xml);
         root.map(Configuration).map_err(|problem| Error::Unexpected {
@@ -192,23 +196,28 @@ impl Configuration {
     /// Whether the resource exists, and nothing may put it in maintenance or leave it unmanaged on this node. Rules are not
     /// evaluated: a setting counts even if a rule or a more specific setting overrides it.
     pub(crate) fn manages(&self, resource: &str, node: &str) -> bool {
+        let is_unmanaged = |pair: &&Element| pair.text("name") == "is-managed" && !is_true(pair.text("value"));
+        let settings = self.settings_for(resource, node);
+        settings.is_some_and(|pairs| !pairs.iter().any(is_unmanaged)) && !self.is_in_maintenance(resource, node)
+    }
+
+    /// Whether Pacemaker may have canceled the resource's monitors on this node. Rules are not evaluated.
+    pub(crate) fn is_in_maintenance(&self, resource: &str, node: &str) -> bool {
+        let mut pairs = self.settings_for(resource, node).into_iter().flatten();
+        pairs.any(|pair| matches!(pair.text("name"), "maintenance-mode" | "maintenance") && is_true(pair.text("value")))
+    }
+
+    /// All name-value pairs that may apply to a resource on a node; none if it does not exist.
+    fn settings_for(&self, resource: &str, node: &str) -> Option<Vec<&Element>> {
         let children = |section| self.section(section).map_or(&[][..], |section| &section.children);
         let is_resource = |primitive: &&Element| primitive.text("id") == resource;
         let contains_resource = |top: &&Element| top.all("primitive").iter().any(is_resource);
-        let Some(top) = children("resources").iter().find(contains_resource) else {
-            return false;
-        };
-        let mut scopes = vec![top];
+        let mut scopes = vec![children("resources").iter().find(contains_resource)?];
         scopes.extend(children("resources").iter().filter(|it| it.name == "template"));
         scopes.extend(children("nodes").iter().filter(|it| it.text("uname") == node));
         scopes.extend(children("crm_config"));
         scopes.extend(children("rsc_defaults"));
-        let suspends = |pair: &Element| match pair.text("name") {
-            "maintenance-mode" | "maintenance" => is_true(pair.text("value")),
-            "is-managed" => !is_true(pair.text("value")),
-            _ => false,
-        };
-        !scopes.iter().flat_map(|scope| scope.all("nvpair")).any(suspends)
+        Some(scopes.into_iter().flat_map(|scope| scope.all("nvpair")).collect())
     }
 
     /// Of two copies of the CIB, the one with the higher number wins, however often the other one was changed.

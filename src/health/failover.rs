@@ -2,12 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::hooks;
 use super::service::{Service, is_up};
+use super::{fence_paths, hooks};
 use crate::cluster::configuration::Resource;
 use crate::cluster::preference::Preference;
 use crate::code::Code;
 use crate::context::{ClusterContext, PROMOTED, is_address};
+use crate::mysql::admin::lone_boot::LoneBoot;
 use crate::mysql::admin::overview::{Access, FailedAction, Member, Overview, Takeover};
 use crate::mysql::score;
 
@@ -241,8 +242,8 @@ pub(super) fn cluster_obstacle(
         _ => {}
     }
     let primary = primary?;
-    if is_fencing_stopped(context) {
-        let reason = format!("all fencing devices are stopped, so {primary} cannot be fenced if it is lost");
+    if let Some(cause) = fencing_obstacle(context, primary) {
+        let reason = format!("{cause}, so {primary} cannot be fenced if it is lost");
         return Some((Outcome::Impossible, reason));
     }
     if !is_up(context, primary) {
@@ -259,14 +260,17 @@ pub(super) fn cluster_obstacle(
     Some((Outcome::Unknown, format!("{hidden} rejects the replication account")))
 }
 
-fn is_fencing_stopped(context: &ClusterContext) -> bool {
+fn fencing_obstacle(context: &ClusterContext, primary: &str) -> Option<&'static str> {
     let is_off = |name| context.configuration.option(name) == Some("false");
     if is_off("fencing-enabled") || is_off("stonith-enabled") || context.has_watchdogs() {
-        return false;
+        return None;
     }
     let mut devices = context.configuration.resources();
     devices.retain(|resource| resource.is_fence_device());
-    !devices.is_empty() && devices.iter().all(|device| has_target_role(device, &["stopped"]))
+    if !devices.is_empty() && devices.iter().all(|device| has_target_role(device, &["stopped"])) {
+        return Some("all fencing devices are stopped");
+    }
+    fence_paths::all_fail_for(context, primary).then_some("no other node can use the fence device")
 }
 
 /// The second line of the status.
@@ -281,7 +285,7 @@ pub(super) fn describe(
         prediction.reason.as_deref().unwrap_or(""),
     );
     let loss = match prediction.outcome {
-        Outcome::Impossible if service == Service::NoQuorum => return restore_quorum(context, overview),
+        Outcome::Impossible if service == Service::NoQuorum => return restore_quorum(context, overview.lone_boot),
         Outcome::Impossible => return format!("A failover now is impossible: {reason}."),
         Outcome::Unknown => return format!("The outcome of a failover is unknown: {reason}."),
         Outcome::Lossless => "",
@@ -303,7 +307,7 @@ pub(super) fn describe(
     }
 }
 
-pub(super) fn restore_quorum(context: &ClusterContext, overview: &Overview) -> String {
+pub(super) fn restore_quorum(context: &ClusterContext, lone_boot: LoneBoot) -> String {
     let mut away = context.configuration.nodes();
     away.retain(|node| !is_up(context, node));
     let help = format!("Start {}, or repair the network between the nodes.", away.join(" or "));
@@ -311,7 +315,7 @@ pub(super) fn restore_quorum(context: &ClusterContext, overview: &Overview) -> S
         // Two nodes wait for each other after a boot, because the other one may have newer data.
         ([away], Some(votes)) if votes.expected == 2 => {
             let mut sentences = vec![help];
-            sentences.extend(overview.lone_boot.describe(&context.own_name, away));
+            sentences.extend(lone_boot.describe(&context.own_name, away));
             sentences.push(format!("If it is permanently lost: baton confirm-off {away}"));
             sentences.join(" ")
         }

@@ -10,6 +10,7 @@ pub(crate) mod backups;
 pub(crate) mod comparison;
 mod dual_primary;
 pub(crate) mod failover;
+pub(crate) mod fence_paths;
 pub(crate) mod healing;
 mod hooks;
 pub(crate) mod notices;

@@ -145,6 +145,7 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
                 Topology::Standalone | Topology::SinglePrimary => server_problems::all(context, status, overview, now),
             });
             found.extend(status.nodes.iter().filter_map(|node| idle(context, overview, node)));
+            found.extend(super::fence_paths::problems(context));
             found.extend(other_resources(context, status));
         }
         // While the nodes agree on a new membership, Pacemaker does not respond for some seconds.

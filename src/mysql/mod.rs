@@ -32,6 +32,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::ocf::env::Context;
 use crate::ocf::notify::Moment;
@@ -86,6 +87,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         return actions::validate::run(context, &config);
     }
     let host = Host::open(context, &config, patience(action, &config))?;
+    let _lock = host.share_action_lock();
     if let Err(error) = host.prepare_record() {
         log::warning(&format!("cannot update this node's state record yet: {error}"));
     }
@@ -130,6 +132,16 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         Action::ReloadAgent => actions::reload::run(&resource),
         Action::ValidateAll | Action::Stop | Action::MetaData => Ok(Outcome::SUCCESS),
     }
+}
+
+/// For `baton maintain`, while Pacemaker runs no monitor.
+pub(crate) fn release_stalled_commits(resource: &Resource, node: &str) -> Result<()> {
+    let (context, config) = config::of(resource, node, host::locks::STAND_IN_TIMEOUT)?;
+    let host = Host::open(&context, &config, patience(Action::Monitor, &config))?;
+    let Some(_lock) = host.try_lock(host::locks::Guarded::Actions)? else {
+        return Ok(());
+    };
+    agent::replication::ackers::release_stalled_commits(&host.resource())
 }
 
 fn demote(host: &Host<'_>) -> Result<Outcome> {

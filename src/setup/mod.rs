@@ -10,7 +10,6 @@ mod cloud;
 mod connectivity;
 mod distribute;
 mod facts;
-mod fence;
 mod monitoring;
 mod names;
 mod options;

@@ -11,7 +11,6 @@ use super::cloud::options::CloudOptions;
 use super::cloud::spec::CloudSpec;
 use super::connectivity::Connectivity;
 use super::facts::node::corosync_conf;
-use super::fence::{self, FenceDevice};
 use super::monitoring::{self, MonitoringOptions};
 use super::names::Names;
 use super::spec::{ClusterSpec, Mode, Monitoring, Sbd};
@@ -22,6 +21,7 @@ use crate::cluster::shell::Shell;
 use crate::cluster::topology::Topology;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::{Error, Result};
+use crate::fence_device::{self, FenceDevice};
 use crate::ocf::env::is_true;
 use crate::output::Consent;
 use crate::platform::{firewall, sbd};
@@ -289,7 +289,7 @@ impl CommonOptions {
             .map(|text| FenceDevice::parse(text))
             .collect::<Result<Vec<_>>>()?;
         if let Some(path) = &self.fence_file {
-            devices.extend(fence::read_file(path)?);
+            devices.extend(fence_device::read_file(path)?);
         }
         devices
             .iter_mut()

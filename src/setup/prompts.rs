@@ -5,10 +5,10 @@ use std::path::Path;
 
 use nix::sys::termios::{LocalFlags, SetArg, tcgetattr, tcsetattr};
 
-use super::fence::FenceDevice;
 use super::plan::warnings::WITHOUT_FENCING;
 use super::spec::{ClusterSpec, Sbd};
 use crate::error::{Error, Result};
+use crate::fence_device::FenceDevice;
 use crate::mysql::admin::provision::AdminLogin;
 use crate::output;
 use crate::platform::sbd;

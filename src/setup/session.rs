@@ -7,12 +7,12 @@ use serde::de::DeserializeOwned;
 
 use super::facts::node::{NodeFacts, Query};
 use super::facts::ports::{self, PortCheck, PortProbe};
-use super::fence;
 use super::names::{self, Names};
 use super::spec::ClusterSpec;
 use super::task::{self, COMMAND_LOCK, Task};
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
+use crate::fence_device;
 use crate::health::problems::Problem;
 use crate::output;
 use crate::platform::host_firewall::Opening;
@@ -143,7 +143,7 @@ impl Session {
                 {
                     let answer = query(node, &Task::CheckFence(device.clone(), target.clone()));
                     answers.push(answer.map_err(|error| {
-                        let error = fence::redact(&error.to_string(), &spec.devices);
+                        let error = fence_device::redact(&error.to_string(), &spec.devices);
                         let error = error.trim_start_matches(&format!("{}: ", node.name));
                         let problem = format!("{} cannot get the power status of {target}: {error}", device.agent);
                         Problem::on(&node.name, problem, None)

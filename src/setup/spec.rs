@@ -7,13 +7,13 @@ use ipnet::IpNet;
 
 use super::cloud::spec::CloudSpec;
 use super::connectivity::Connectivity;
-use super::fence::FenceDevice;
 use super::timing::Timing;
 use super::vips::Vips;
 use crate::alerts::config::AlertConfig;
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::Pairs;
 use crate::cluster::topology::Topology;
+use crate::fence_device::FenceDevice;
 pub(crate) use crate::mysql::admin::provision::ADMIN_PASSWORD_FILE;
 
 pub(crate) const PASSWORD_FILE: &str = "/etc/baton/replication.password";

@@ -232,7 +232,16 @@ pub(crate) struct Lock {
 impl Lock {
     /// Takes the lock at `path`; none when another process holds it.
     pub(crate) fn try_take(path: &Path) -> Result<Option<Lock>> {
-        match Flock::lock(open_lock(path)?, FlockArg::LockExclusiveNonblock) {
+        Lock::try_as(path, FlockArg::LockExclusiveNonblock)
+    }
+
+    /// The same, together with other processes that share it.
+    pub(crate) fn try_share(path: &Path) -> Result<Option<Lock>> {
+        Lock::try_as(path, FlockArg::LockSharedNonblock)
+    }
+
+    fn try_as(path: &Path, mode: FlockArg) -> Result<Option<Lock>> {
+        match Flock::lock(open_lock(path)?, mode) {
             Ok(file) => Ok(Some(Lock { _file: file })),
             Err((_, nix::errno::Errno::EWOULDBLOCK)) => Ok(None),
             Err((_, errno)) => Err(Error::file("cannot lock", path, errno.into())),

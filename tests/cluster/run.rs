@@ -229,6 +229,7 @@ impl<'s> Run<'s> {
             }
             Step::In(family, script) if family == lab.family() => self.follow(script)?,
             Step::In(..) => {}
+            Step::Steps(script) => self.follow(script)?,
             Step::Measure => {
                 self.mark = Mark::now();
                 self.measured = true;

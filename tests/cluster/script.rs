@@ -61,6 +61,8 @@ pub(crate) enum Step {
     Inside(Who),
     /// The cluster has an IPv6 address too, and a client who knows no other; its gaps count by themselves.
     OverIpv6,
+    /// Steps that several scenarios share.
+    Steps(&'static [Step]),
     /// What happens with this family of servers alone.
     In(Family, &'static [Step]),
     /// The clients' gap, and the timeline, count from here.
@@ -184,6 +186,7 @@ impl Step {
             Step::Cluster(command) => cast.fill(command),
             Step::Inside(who) => format!("a client and a witness inside {}", at(who)),
             Step::OverIpv6 => "a client at a floating IPv6 address".to_owned(),
+            Step::Steps(steps) => format!("{} shared steps", steps.len()),
             Step::In(family, _) => format!("with {family:?}"),
             Step::Measure => "measuring from here".to_owned(),
             Step::CleanUp => "putting things back".to_owned(),

@@ -10,6 +10,7 @@ use crate::cluster::Cluster;
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::Result;
+use crate::fence_device::FenceDevice;
 use crate::health::healing::{has_recovered, may_clear};
 use crate::mysql::dual_primary::incidents;
 use crate::mysql::history;
@@ -56,9 +57,13 @@ impl Failures {
             }
             failed.push(id.clone());
             if case.pauses.is_over() && may_clear(context, id) {
+                case.pauses.begin_next();
+                if would_hide_failure(context, id) {
+                    eprintln!("the failure of {id} stays until that fence device has worked on {node}");
+                    continue;
+                }
                 // A cleanup that times out may still take effect.
                 case.cleanups += 1;
-                case.pauses.begin_next();
                 clear(context, id)?;
             }
         }
@@ -71,6 +76,19 @@ impl Failures {
         }
         Ok(())
     }
+}
+
+/// A cleanup retries nothing here if a fence device has moved to another node. The device must first work on this one.
+fn would_hide_failure(context: &ClusterContext, id: &str) -> bool {
+    let resources = context.configuration.resources();
+    let Some(resource) = resources.iter().find(|it| it.id == id && it.is_fence_device()) else {
+        return false;
+    };
+    let device = FenceDevice::of(resource);
+    if device.is_callable() {
+        return device.monitor().is_err();
+    }
+    has_recovered(context, id) && !context.runs_on(id, &context.own_name)
 }
 
 fn clear(context: &ClusterContext, id: &str) -> Result<()> {

@@ -6,13 +6,13 @@ use super::{drill, pacemaker};
 use crate::cluster::shell::Shell;
 use crate::context::{self, ClusterContext, PATIENT};
 use crate::error::{Error, Result, seconds};
+use crate::fence_device::{self, FenceDevice};
 use crate::health::Health;
 use crate::health::problems::Problem;
 use crate::operations::standby;
 use crate::output::{self, Colour, Ticker};
 use crate::remote::Node;
 use crate::setup::facts::ports::PortCheck;
-use crate::setup::fence::{self, FenceDevice};
 use crate::setup::plan::change::Change;
 use crate::setup::plan::checks::LEAVE_BY_HAND;
 use crate::setup::plan::step::{Action, Phase, Plan, Step};
@@ -153,7 +153,7 @@ impl Executor<'_> {
 
     fn fail(&self, step: &Step, failure: Failure) -> Health {
         let (Failure::Reported(message) | Failure::Unknown(message)) = &failure;
-        output::say_painted(Colour::Red, &fence::redact(message, self.devices));
+        output::say_painted(Colour::Red, &fence_device::redact(message, self.devices));
         if step.phase == Phase::Removal {
             output::say("Fix this error and rerun the command. If it refuses, finish this step by hand:");
             output::say(&step.commands(Shell::of_this_node()).join("\n"));

@@ -6,8 +6,8 @@ use super::{configure, pacemaker};
 use crate::cluster::fencing::{self, Level};
 use crate::context::ClusterContext;
 use crate::error::Result;
+use crate::fence_device::FenceDevice;
 use crate::setup::connectivity;
-use crate::setup::fence::FenceDevice;
 use crate::setup::plan::fencing_resources;
 
 /// The IDs of the levels that setup writes begin with this.

@@ -12,7 +12,7 @@ use crate::cluster::configuration::Resource;
 use crate::cluster::shell::Shell;
 use crate::context::ClusterContext;
 use crate::error::{During, Error, Result};
-use crate::setup::fence::FenceDevice;
+use crate::fence_device::FenceDevice;
 use crate::setup::spec::ClusterSpec;
 use crate::setup::vips::{READER_RESOURCE, VIP_RESOURCE};
 use crate::sys::http::Proxy;

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use crate::cloud::{self, Account, AddressPlacement, Token};
 use crate::cluster::configuration::Resource;
 use crate::cluster::crm::pairs;
-use crate::setup::fence::FenceDevice;
+use crate::fence_device::FenceDevice;
 
 pub(crate) const TOKEN_FILE: &str = "/etc/baton/cloud.token";
 /// Only with `--fence-token-file`.

@@ -26,6 +26,8 @@ mod hooks;
 mod interrupted;
 mod isolation;
 mod load;
+mod lone_boot;
+mod maintenance;
 mod operated;
 mod outage;
 mod pair;
@@ -102,6 +104,8 @@ impl Scenario {
             "ten-crashes" | "replica-ahead-after-crash" => false,
             // It adds rows outside the binary log, and the workload has a size parameter instead.
             "pair-rebuild-of-2-gb" => false,
+            // These give up commits on purpose, so their clients pause during all faults.
+            "pair-boots-alone" | "pair-other-branch-has-newer-cib" => false,
             // Backups cannot archive the workload's large row.
             name => backup::SCENARIOS.iter().all(|scenario| scenario.name != name),
         }
@@ -144,6 +148,8 @@ const TOPICS: &[&[Scenario]] = &[
     fencing::SCENARIOS,
     addresses::SCENARIOS,
     pair::SCENARIOS,
+    lone_boot::SCENARIOS,
+    maintenance::SCENARIOS,
     isolation::SCENARIOS,
     timing::SCENARIOS,
     reload::SCENARIOS,

@@ -8,7 +8,7 @@ use super::{
     QUICK_FENCING, SLOW_FENCING, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test,
 };
 use crate::script::Expect::{
-    APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, PrimaryOn, Prints, Says, Whole,
+    APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, PrimaryOn, Prints, Says, Verdict, Whole,
 };
 use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Hit, In, Measure, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
@@ -254,6 +254,33 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
+        name: "pair-replica-cannot-fence",
+        story: "the fence device fails on the replica and moves to the primary: status reports that until it works there again",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 2,
+        script: &[
+            Shell(Primary, both("ln --symbolic --force /run/docker.sock /run/bmc.sock")),
+            Cluster(
+                "crm_resource --resource fence --set-parameter docker_socket --parameter-value /run/bmc.sock && \
+                 crm_resource --resource fence --ban --node {primary}",
+            ),
+            Expect(Prints(Replica, "baton status", &[both("fence: start failed")])),
+            Cluster("crm_resource --resource fence --clear"),
+            Expect(Prints(
+                Replica,
+                "journalctl --unit baton-maintenance --lines 3",
+                &[both("the failure of fence stays")],
+            )),
+            Expect(Verdict(&[
+                "so {primary} cannot be fenced",
+                "fence device fence does not work from this node",
+                "fence: start failed",
+            ])),
+            Cluster("crm_resource --resource fence --delete-parameter docker_socket && rm /run/bmc.sock"),
+            Expect(Verdict(&["A failover now loses nothing"])),
+        ],
+    },
+    Scenario {
         name: "pair-outage",
         story: "both nodes lose power, and get it back",
         runs: &[release(MARIADB, 2)],
@@ -265,26 +292,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Hit(Replica, PowerOn),
             Hit(Primary, PowerOn),
             Expect(APrimary),
-        ],
-    },
-    Scenario {
-        // Whether the other one went on alone, nobody can tell it.
-        name: "pair-boots-alone",
-        story: "both nodes lose power, and one gets it back: it waits for the other one",
-        runs: &[release(MARIADB, 2)],
-        bound: 25,
-        script: &[
-            FENCED_NODES_STAY_OFF,
-            Hit(Replica, PowerOff),
-            Write(1),
-            Hit(Primary, PowerOff),
-            Hit(Replica, PowerOn),
-            Expect(Nobody(15)),
-            Measure,
-            Hit(Primary, PowerOn),
-            Expect(APrimary),
-            CleanUp,
-            FENCED_NODES_REBOOT,
         ],
     },
 ];

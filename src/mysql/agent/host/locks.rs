@@ -1,6 +1,6 @@
-//! Keeps `baton repair` and the agent's actions from changing the local server at the same time.
+//! Keeps `baton repair`, `baton maintain` and the agent's actions from changing the local server at the same time.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::Host;
@@ -9,6 +9,8 @@ use crate::sys::files::{self, Lock, RUN_DIRECTORY};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const STEP: Duration = Duration::from_millis(20);
+/// The longest that `baton maintain` keeps the actions waiting.
+pub(crate) const STAND_IN_TIMEOUT: Duration = Duration::from_secs(12);
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Guarded {
@@ -18,16 +20,30 @@ pub(crate) enum Guarded {
     Positions,
     /// Held by the comparison after a schema change.
     Comparison,
+    /// Shared by the actions, and held alone by `baton maintain` while it stands in for the monitor.
+    Actions,
 }
 
 impl Host<'_> {
-    pub(crate) fn try_lock(&self, guarded: Guarded) -> Result<Option<Lock>> {
+    fn lock_file(&self, guarded: Guarded) -> Result<PathBuf> {
         files::private_directory(Path::new(RUN_DIRECTORY))?;
-        Lock::try_take(&self.mark(match guarded {
+        Ok(self.mark(match guarded {
             Guarded::Role => "role.lock",
             Guarded::Positions => "positions.lock",
             Guarded::Comparison => "comparison.lock",
+            Guarded::Actions => "actions.lock",
         }))
+    }
+
+    pub(crate) fn try_lock(&self, guarded: Guarded) -> Result<Option<Lock>> {
+        Lock::try_take(&self.lock_file(guarded)?)
+    }
+
+    /// An action runs even without the lock: a holder that is past its timeout can change nothing any more.
+    pub(crate) fn share_action_lock(&self) -> Option<Lock> {
+        let path = self.lock_file(Guarded::Actions).ok()?;
+        let deadline = self.context.deadline.within(STAND_IN_TIMEOUT);
+        deadline.poll("baton maintain", STEP, || Lock::try_share(&path)).ok()
     }
 
     pub(crate) fn lock(&self, guarded: Guarded) -> Result<Lock> {

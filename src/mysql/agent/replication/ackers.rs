@@ -12,7 +12,7 @@ use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::ackers::{ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step};
 use crate::mysql::gtid::Position;
 use crate::mysql::node::Database;
-use crate::mysql::state::{Epoch, Record, Server};
+use crate::mysql::state::{Epoch, Record, Role, Server};
 use crate::ocf::log;
 
 /// No situation needs more steps than: wait for more, write, wait for fewer. If the list changes more often than that, the
@@ -67,6 +67,25 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<St
         findings.unacknowledged = is_undelivered(resource, server, own);
     }
     update(resource, server, gone, findings)
+}
+
+/// The part of [`check`] that must also run in maintenance mode. It changes nothing while commits complete.
+pub(crate) fn release_stalled_commits(resource: &Resource<'_>) -> Result<()> {
+    let record = resource.store.record()?;
+    let Some(own) = record.epoch.filter(|_| record.role == Role::Primary) else {
+        return Ok(());
+    };
+    let server = resource.observe()?;
+    if server.read_only || !is_stalled(resource, &server, &own)? {
+        return Ok(());
+    }
+    let findings = Findings {
+        position: server.binlog_position.clone(),
+        stopping: BTreeSet::new(),
+        stalled: true,
+        unacknowledged: server.semi_sync.unacknowledged != record.unacknowledged,
+    };
+    update(resource, &server, &BTreeSet::new(), findings).map(drop)
 }
 
 fn update(

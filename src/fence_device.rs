@@ -1,4 +1,6 @@
-//! Fence devices as an administrator enters them. Their options may be credentials, so no error repeats them.
+//! Fence devices as an administrator enters them, and calls of their agents that switch nothing.
+//!
+//! Their options may be credentials, so no error repeats them.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -11,13 +13,15 @@ use crate::cluster::crm::{Pairs, pairs};
 use crate::error::{During, Error, Result};
 use crate::platform::install::RUNNING;
 use crate::redact::scrub::Scrubber;
-use crate::sys::command::Command;
+use crate::sys::command::{Command, Output};
 use crate::sys::deadline::Deadline;
 use crate::sys::{files, text};
 
 /// With this option, Pacemaker asks the device which nodes it can fence.
 const HOST_CHECK: &str = "pcmk_host_check";
 const HOST_LISTS: [&str; 2] = ["pcmk_host_list", "pcmk_host_map"];
+/// The value of an option that `cibsecret` keeps outside the CIB.
+const CIB_SECRET: &str = "lrm://";
 const STATUS_LIMIT: Duration = Duration::from_secs(45);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,13 +148,8 @@ impl FenceDevice {
     /// Returns how long that took.
     pub(crate) fn check_status(&self, node: &str) -> Result<Duration> {
         let began = Instant::now();
-        let command = match self.agent.as_str() {
-            "fence_baton" => Command::new(RUNNING).args(["fence_baton"]),
-            agent => Command::new(format!("/usr/sbin/{agent}")),
-        };
-        let output = command.run_with(self.status_request(node).as_bytes(), Deadline::after(STATUS_LIMIT))?;
-        let printed = format!("{} {}", output.stderr, output.stdout);
-        let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
+        let output = self.call(&self.status_request(node))?;
+        let printed = printed(&output);
         match output.status.code() {
             Some(0) => Ok(began.elapsed()),
             // fence_* agents also exit with 2 for an invalid option.
@@ -161,21 +160,68 @@ impl FenceDevice {
         }
     }
 
-    fn status_request(&self, node: &str) -> String {
-        let option = |wanted: &str| {
-            self.options
-                .iter()
-                .find(|(name, _)| name == wanted)
-                .map(|(_, value)| value.as_str())
-        };
-        let mut request = String::new();
-        for (name, value) in self
-            .options
-            .iter()
-            .filter(|(name, _)| !name.starts_with("pcmk_") && name != "action")
-        {
-            request += &format!("{name}={value}\n");
+    /// Whether the device reports the node as powered off.
+    pub(crate) fn reports_off(&self, node: &str) -> Result<bool> {
+        let output = self.call(&self.status_request(node))?;
+        match output.status.code() {
+            Some(0) => Ok(false),
+            Some(2) if output.stdout.contains("OFF") => Ok(true),
+            _ => Err(self.failure(&output)),
         }
+    }
+
+    /// Runs the device's monitor action on this node, wherever Pacemaker has started the device.
+    pub(crate) fn monitor(&self) -> Result<()> {
+        let action = self.option("pcmk_monitor_action").unwrap_or("monitor");
+        let output = self.call(&format!("{}action={action}\n", self.agent_options()))?;
+        if output.status.success() {
+            Ok(())
+        } else {
+            Err(self.failure(&output))
+        }
+    }
+
+    /// Only Pacemaker can call Linux-HA plugins, the watchdog, and devices with CIB secrets.
+    pub(crate) fn is_callable(&self) -> bool {
+        let has_cib_secret = self.options.iter().any(|(_, value)| value == CIB_SECRET);
+        let program = self.program();
+        program.starts_with("fence_") && !program.contains('/') && program != "fence_watchdog" && !has_cib_secret
+    }
+
+    fn program(&self) -> &str {
+        self.agent.trim_start_matches("stonith:")
+    }
+
+    fn call(&self, request: &str) -> Result<Output> {
+        let command = match self.program() {
+            "fence_baton" => Command::new(RUNNING).args(["fence_baton"]),
+            agent => Command::new(format!("/usr/sbin/{agent}")),
+        };
+        command.run_with(request.as_bytes(), Deadline::after(STATUS_LIMIT))
+    }
+
+    fn failure(&self, output: &Output) -> Error {
+        Error::State(redact(&printed(output), std::slice::from_ref(self)))
+    }
+
+    fn option(&self, wanted: &str) -> Option<&str> {
+        let (_, value) = self.options.iter().find(|(name, _)| name == wanted)?;
+        Some(value)
+    }
+
+    fn agent_options(&self) -> String {
+        let mut lines = String::new();
+        for (name, value) in &self.options {
+            if !name.starts_with("pcmk_") && name != "action" {
+                lines += &format!("{name}={value}\n");
+            }
+        }
+        lines
+    }
+
+    fn status_request(&self, node: &str) -> String {
+        let option = |name: &str| self.option(name);
+        let mut request = self.agent_options();
         let mut map = option("pcmk_host_map").unwrap_or_default().split([' ', ';']);
         let plug = map.find_map(|entry| entry.strip_prefix(node)?.strip_prefix(':'));
         let argument = option("pcmk_host_argument").unwrap_or("plug");
@@ -184,6 +230,11 @@ impl FenceDevice {
         }
         request + &format!("nodename={node}\naction=status\n")
     }
+}
+
+fn printed(output: &Output) -> String {
+    let printed = format!("{} {}", output.stderr, output.stdout);
+    Vec::from_iter(printed.split_whitespace()).join(" ")
 }
 
 /// The nodes that an option lists, as `n1 n2` or `n1:PLUG;n2:PLUG`.

@@ -1,0 +1,40 @@
+//! Falls back to asynchronous replication in maintenance mode, in which Pacemaker runs no monitor that would do it.
+
+use std::time::Duration;
+
+use crate::cluster::configuration::{Configuration, Resource};
+use crate::error::Result;
+use crate::mysql;
+use crate::output;
+use crate::sys::deadline::Deadline;
+
+/// That of the primary's monitor.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Never returns. Outside maintenance mode, it only checks whether the CIB file has changed.
+pub(crate) fn run(id: &str, node: &str) {
+    let (mut read_at, mut unmonitored, mut last_error) = (None, None, None);
+    loop {
+        Deadline::after(CHECK_INTERVAL).pause(CHECK_INTERVAL);
+        let changed_at = Configuration::changed_on_disk_at();
+        if changed_at != read_at
+            && let Ok(found) = in_maintenance(id, node)
+        {
+            (read_at, unmonitored) = (changed_at, found);
+        }
+        let Some(resource) = &unmonitored else { continue };
+        let error = mysql::release_stalled_commits(resource, node)
+            .err()
+            .map(|error| error.to_string());
+        if let Some(error) = error.as_ref().filter(|_| error != last_error) {
+            eprintln!("{id}: cannot check for waiting commits: {}", output::printable(error));
+        }
+        last_error = error;
+    }
+}
+
+fn in_maintenance(id: &str, node: &str) -> Result<Option<Resource>> {
+    let cib = Configuration::on_disk()?;
+    let resource = cib.resources().into_iter().find(|resource| resource.id == id);
+    Ok(resource.filter(|_| cib.is_in_maintenance(id, node)))
+}

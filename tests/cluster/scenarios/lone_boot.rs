@@ -1,0 +1,152 @@
+//! One of two nodes boots without its peer. The clients pause wherever a loss is accepted, and `app.branch` has the rows at stake.
+
+use lab::Fault::{Kill, PowerOff, PowerOn, ShutDown};
+use lab::family::{Words, both};
+
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{Answers, CaughtUp, NoFailover, Nobody, Off, PrimaryOn, Prints, Says};
+use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Measure, Pause, Resume, Sql, Steps, Write};
+use crate::script::Who::{self, Primary, Replica, Successor};
+
+const ROWS: Words = both("SELECT GROUP_CONCAT(id ORDER BY id) FROM app.branch");
+const SERVES_ALONE: Step = Expect(Prints(
+    Successor,
+    "cat /var/lib/baton/db/record.json",
+    &[both("served_alone")],
+));
+const CIB_OUTRANKS_PEER: Step = Expect(Prints(
+    Successor,
+    "test -e /run/baton/db.outranked && \
+     cibadmin --query | grep --only-matching 'admin_epoch=.[1-9][0-9]*' | grep --file - /var/lib/pacemaker/cib/cib.xml",
+    &[both("admin_epoch=")],
+));
+
+/// Ends with the replica off and alone with rows 1 to 3, and the former primary serving by consent with row 4.
+const BRANCH: Step = Steps(&[
+    FENCED_NODES_STAY_OFF,
+    Pause,
+    Sql(Primary, both("CREATE TABLE app.branch (id INT PRIMARY KEY)")),
+    Expect(CaughtUp(Replica)),
+    Hit(Primary, PowerOff),
+    Expect(PrimaryOn(Replica)),
+    Sql(Replica, both("INSERT INTO app.branch VALUES (1), (2), (3)")),
+    SERVES_ALONE,
+    CIB_OUTRANKS_PEER,
+    Hit(Replica, PowerOff),
+    Hit(Primary, PowerOn),
+    Expect(Prints(
+        Primary,
+        "baton status",
+        &[
+            both("also needs `baton accept-loss`"),
+            both("baton confirm-off {replica}"),
+        ],
+    )),
+    Baton(
+        Primary,
+        "confirm-off {replica} --yes | grep 'permanently lost: baton accept-loss'",
+    ),
+    Expect(Nobody(3)),
+    Expect(Prints(
+        Primary,
+        "baton status",
+        &[both("impossible: {primary} cannot be promoted: it has booted alone")],
+    )),
+    Baton(Primary, "accept-loss --lost {replica}"),
+    Expect(PrimaryOn(Primary)),
+    Expect(Prints(
+        Primary,
+        "baton history 1 --json",
+        &[both("booted without {replica}"), both("\"proven\": false")],
+    )),
+    Sql(Primary, both("INSERT INTO app.branch VALUES (4)")),
+]);
+
+const fn returns_and_keeps_its_rows(node: Who) -> [Step; 6] {
+    const REFUSAL: &[Words] = &[both("it may have the only copy")];
+    [
+        Hit(node, PowerOn),
+        Expect(Says(node, both("quarantined: the history has branched"))),
+        Expect(Prints(node, "journalctl --unit baton-maintenance --lines 3", REFUSAL)),
+        Expect(NoFailover(2)),
+        Expect(Answers(Primary, ROWS, "4")),
+        Expect(Answers(Replica, ROWS, "1,2,3")),
+    ]
+}
+
+const TIDY_UP: Step = Steps(&[Sql(Successor, both("DROP TABLE app.branch")), FENCED_NODES_REBOOT]);
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "pair-boots-alone",
+        story: "a former primary boots alone, and serves only by consent; its peer returns and keeps its newer rows",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            BRANCH,
+            SERVES_ALONE,
+            // The survivor's proven promotion must not make the other branch's rows count as uncommitted.
+            Hit(Primary, ShutDown),
+            Hit(Primary, PowerOn),
+            Expect(PrimaryOn(Primary)),
+            Measure,
+            Resume,
+            Steps(&returns_and_keeps_its_rows(Replica)),
+            CleanUp,
+            Baton(Replica, "rebuild {replica} --yes --discard-old"),
+            TIDY_UP,
+        ],
+    },
+    Scenario {
+        name: "pair-other-branch-has-newer-cib",
+        story: "both nodes have served alone, and Pacemaker adopts the CIB of the one that returns: the other keeps serving",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            BRANCH,
+            CIB_OUTRANKS_PEER,
+            Cluster(
+                "now=$(cibadmin --query | sed -n '1s/.*admin_epoch=.\\([0-9]*\\).*/\\1/p') && \
+                 cibadmin --modify --xml-text \"<cib admin_epoch='$((now + 9000))'/>\"",
+            ),
+            Hit(Primary, Kill),
+            Expect(PrimaryOn(Primary)),
+            CIB_OUTRANKS_PEER,
+            Hit(Primary, PowerOff),
+            Hit(Replica, PowerOn),
+            Expect(PrimaryOn(Replica)),
+            Measure,
+            Resume,
+            Steps(&returns_and_keeps_its_rows(Primary)),
+            Expect(Prints(
+                Replica,
+                "crm_attribute --name baton-db-epoch --query --quiet",
+                &[both("last_of_other_branch")],
+            )),
+            CleanUp,
+            Baton(Primary, "rebuild {primary} --yes --discard-old"),
+            TIDY_UP,
+        ],
+    },
+    Scenario {
+        name: "pair-survivor-loses-power",
+        story: "the replica stays off, and the primary loses power under load: it serves again without a command",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 60,
+        script: &[
+            FENCED_NODES_STAY_OFF,
+            Hit(Replica, PowerOff),
+            Expect(Off(Replica)),
+            SERVES_ALONE,
+            Write(1),
+            Hit(Primary, PowerOff),
+            Measure,
+            Hit(Primary, PowerOn),
+            Expect(PrimaryOn(Primary)),
+            Expect(Prints(Primary, "baton history 1 --json", &[both("\"proven\": true")])),
+            CleanUp,
+            FENCED_NODES_REBOOT,
+            Hit(Replica, PowerOn),
+        ],
+    },
+];
