@@ -72,7 +72,7 @@ impl Worker {
     fn work(&mut self, resource: &str) -> Result<()> {
         let context = self.cache.current(resource)?;
         let has_server = context.nodes().contains(&context.own_name);
-        let takes_part = has_server && shared::settings(&context.configuration, resource).is_some();
+        let takes_part = has_server && shared::settings(&context.configuration, resource).is_ok_and(|it| it.is_some());
         if takes_part && self.backups.as_ref().is_none_or(JoinHandle::is_finished) {
             let resource = resource.to_owned();
             self.backups = Some(std::thread::spawn(move || backup::service::run(&resource)));

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::ledger::Ledger;
-use crate::cluster::{Cluster, Tools, escape_non_ascii};
-use crate::error::{Error, Result};
+use crate::cluster::store::encode;
+use crate::cluster::{Cluster, Tools};
+use crate::error::Result;
 use crate::format::{self, Defect};
 use crate::ocf::env::Env;
 use crate::sys::deadline::Deadline;
@@ -72,10 +73,4 @@ impl Store {
         let tools = Tools::new(Env::from_process().sbin_dir(), Deadline::after(LIMIT));
         Cluster::outside_action(tools, &self.resource, &self.node)
     }
-}
-
-fn encode(ledger: &Ledger) -> Result<String> {
-    let json =
-        serde_json::to_string(&format::versioned(ledger)).map_err(|error| Error::os("encoding the alerts", error))?;
-    Ok(escape_non_ascii(&json))
 }

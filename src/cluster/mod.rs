@@ -17,6 +17,7 @@ pub(crate) mod readers;
 pub(crate) mod shell;
 mod stale_cib;
 pub(crate) mod status;
+pub(crate) mod store;
 pub(crate) mod timeline;
 mod tools;
 pub(crate) mod topology;
@@ -190,18 +191,6 @@ impl Cluster {
     fn limit(&self) -> Deadline {
         self.tools.limit()
     }
-}
-
-/// The same JSON in ASCII: XML, and thus the CIB and the attributes, cannot hold every character.
-pub(crate) fn escape_non_ascii(json: &str) -> String {
-    let mut text = String::new();
-    for unit in json.encode_utf16() {
-        match u8::try_from(unit) {
-            Ok(byte @ ..0x7f) => text.push(byte.into()),
-            _ => text += &format!("\\u{unit:04x}"),
-        }
-    }
-    text
 }
 
 fn failed(tool: &Command, output: &Output) -> Error {

@@ -57,9 +57,9 @@ pub(crate) fn next_node(reports: &Reports) -> Option<&String> {
     Some(node)
 }
 
-/// None if backups are not set up.
+/// None if backups are not set up, or their settings are unreadable, which is a notice.
 pub(crate) fn status(context: &ClusterContext, reports: &Reports) -> Option<Backups> {
-    let settings = shared::settings(&context.configuration, &context.resource.id)?;
+    let settings = shared::settings(&context.configuration, &context.resource.id).ok()??;
     let last = newest(reports);
     let usable = || reports.values().filter(|report| report.restorable.is_some());
     let from = usable()
@@ -102,6 +102,12 @@ impl Backups {
 }
 
 pub(crate) fn notices(context: &ClusterContext, reports: &Reports) -> Vec<Problem> {
+    if let Err(error) = shared::settings(&context.configuration, &context.resource.id) {
+        let text =
+            format!("no backups are taken: {error}. For a newer format, upgrade baton. Otherwise set them up again:");
+        let next = "baton backup setup DIRECTORY".to_owned();
+        return vec![Problem::everywhere(text, Some(next)).coded(Code::BackupFailed)];
+    }
     let Some(status) = status(context, reports).filter(|_| context.cluster.is_ok()) else {
         return Vec::new();
     };

@@ -29,6 +29,10 @@ pub(super) fn record(context: &ClusterContext) -> Record {
 }
 
 pub(crate) fn differences(context: &ClusterContext, record: &Record) -> Option<Problem> {
+    if let Some(defect) = &record.defect {
+        let text = format!("it is unknown whether the rows are equal: {defect}. Compare them again:");
+        return Some(Problem::everywhere(text, Some("baton verify".to_owned())).coded(Code::UnreadableState));
+    }
     let Some(first) = record.differences.first() else {
         let text = "more tables differed between the nodes than were compared again. Compare all of them:";
         let problem = Problem::everywhere(text, Some("baton verify".to_owned())).coded(Code::DataDiffers);
@@ -68,7 +72,9 @@ pub(super) fn skipped(record: &Record) -> Option<Problem> {
 /// A sentence for the status of two primaries, whose rows can differ although replication works.
 pub(super) fn describe(record: &Record) -> String {
     match &record.at {
-        _ if !record.differences.is_empty() || record.has_more => "But the rows differ.".to_owned(),
+        _ if !record.differences.is_empty() || record.has_more && record.defect.is_none() => {
+            "But the rows differ.".to_owned()
+        }
         Some(at) => format!("The rows were last compared on {}.", clock::local(at)),
         None => "`baton verify` checks whether the rows are equal.".to_owned(),
     }

@@ -6,9 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::agent::host::fact;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::{Cluster, Tools, escape_non_ascii};
-use crate::error::{Error, Result};
-use crate::format;
+use crate::cluster::{Cluster, Tools};
+use crate::error::Result;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
@@ -52,8 +51,7 @@ fn option(resource: &str, node: &str) -> String {
 
 /// An unreadable list is empty: nothing depends on it.
 fn of_node(cib: &Configuration, resource: &str, node: &str) -> Vec<Repair> {
-    let text = cib.option(&option(resource, node));
-    text.and_then(|text| format::list(text).ok()).unwrap_or_default()
+    cib.stored_list(&option(resource, node)).unwrap_or_default()
 }
 
 /// Those of all nodes, newest first.
@@ -77,7 +75,5 @@ pub(crate) fn record(tools: &Tools, resource: &str, node: &str, action: Action, 
         description,
     });
     repairs.drain(..repairs.len().saturating_sub(KEPT));
-    let entries: Vec<_> = repairs.iter().map(format::versioned).collect();
-    let json = serde_json::to_string(&entries).map_err(|error| Error::os("encoding the history", error))?;
-    cluster.set_property(&option(resource, node), &escape_non_ascii(&json))
+    cluster.store_list(&option(resource, node), &repairs)
 }

@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::agent::host::{Host, UnreadableAttribute, fact, unreadable_option};
+use super::agent::host::{Host, UnreadableAttribute, fact};
 use super::config;
 use super::history::Promotion;
 use super::node::ClusterState;
 use super::state::{Epoch, format};
 use crate::cluster::configuration::{Configuration, Resource};
+use crate::cluster::store::unreadable_option;
 use crate::error::{Error, Result};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -23,9 +24,7 @@ pub(crate) fn epoch(configuration: &Configuration, resource: &str) -> Result<Opt
 }
 
 pub(crate) fn history(configuration: &Configuration, resource: &str) -> Result<Vec<Promotion>> {
-    let name = fact(resource, "history");
-    let text = configuration.option(&name).unwrap_or("[]");
-    format::list(text).map_err(|defect| unreadable_option(&name, text, &defect))
+    configuration.stored_list(&fact(resource, "history"))
 }
 
 /// The first cluster option that blocks all promotions.

@@ -132,7 +132,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     // Somebody may have tried to start the server meanwhile.
     context.refresh()?;
     let health = resume(context, node)?;
-    verify::record::note_copy(&context.tools, &context.resource.id, node, &plan.from)?;
+    verify::record::note_copy(&context.tools, &context.resource.id, node, &plan.from, &context.nodes())?;
     if options.unasked {
         let description = format!("rebuilt from {}, because on_divergence=rebuild is set", plan.from);
         repairs::record(&context.tools, &context.resource.id, node, Action::Rebuilt, description)?;
@@ -296,7 +296,7 @@ pub(super) fn fetch(context: &ClusterContext, node: &str, from: &str, old: OldDa
     Ok(())
 }
 
-/// A replica that works, or else the primary.
+/// A replica that works, or else the primary. A replica whose rows may differ is the donor only if it is `wanted`.
 pub(super) fn source(
     context: &ClusterContext,
     overview: &Overview,
@@ -314,6 +314,10 @@ pub(super) fn source(
         {
             able.push(&member.node);
         }
+    }
+    if wanted.is_none() {
+        let compared = verify::record::Record::read(&context.configuration, &context.resource.id);
+        able.retain(|name| is_primary(name) || !compared.may_differ(name));
     }
     // During a rolling upgrade, a copy from another release series may be unusable.
     let version = |name: &str| overview.member(name).and_then(Member::version);

@@ -75,7 +75,7 @@ impl Overview {
             find_mutual_acknowledgements(&mut members);
         }
         let mut backups = BTreeMap::new();
-        if unheard.is_none() && shared::settings(configuration, &resource.id).is_some() {
+        if unheard.is_none() && shared::settings(configuration, &resource.id).is_ok_and(|it| it.is_some()) {
             let tools = Tools::new(context.sbin_dir(), context.deadline);
             backups = shared::reports(&tools, &resource.id).unwrap_or_default();
         }

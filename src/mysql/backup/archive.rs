@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::shared::encode;
 use super::{Position, events};
+use crate::cluster::store::encode;
 use crate::error::{Error, Result};
 use crate::format;
 use crate::mysql::dialect::Product;

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use super::{BackupReport, BackupSettings};
 use crate::cluster::configuration::Configuration;
-use crate::cluster::{Cluster, Tools, escape_non_ascii};
-use crate::error::{Error, Result};
+use crate::cluster::store::encode;
+use crate::cluster::{Cluster, Tools};
+use crate::error::Result;
 use crate::format;
 use crate::mysql::agent::host::fact;
 use crate::sys::deadline::Deadline;
@@ -19,12 +20,12 @@ pub(crate) fn name(resource: &str) -> String {
 }
 
 /// None if backups are not set up.
-pub(crate) fn settings(cib: &Configuration, resource: &str) -> Option<BackupSettings> {
-    format::value(cib.option(&name(resource))?).ok()
+pub(crate) fn settings(cib: &Configuration, resource: &str) -> Result<Option<BackupSettings>> {
+    cib.stored(&name(resource))
 }
 
 pub(crate) fn store_settings(tools: &Tools, resource: &str, settings: &BackupSettings) -> Result<()> {
-    cluster(tools, resource, "").set_property(&name(resource), &encode(settings)?)
+    cluster(tools, resource, "").store(&name(resource), settings)
 }
 
 /// By node. One that is offline has none.
@@ -44,11 +45,4 @@ pub(crate) fn publish(tools: &Tools, resource: &str, node: &str, report: Option<
 
 fn cluster(tools: &Tools, resource: &str, node: &str) -> Cluster {
     Cluster::outside_action(tools.with(Deadline::after(LIMIT)), resource, node)
-}
-
-pub(super) fn encode(value: &impl serde::Serialize) -> Result<String> {
-    let json = serde_json::to_string(&format::versioned(value));
-    Ok(escape_non_ascii(
-        &json.map_err(|error| Error::os("encoding JSON", error))?,
-    ))
 }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::host::PairHost;
-use crate::cluster::{Cluster, Tools, escape_non_ascii};
-use crate::error::{Error, Result};
+use crate::cluster::{Cluster, Tools, store};
+use crate::error::Result;
 use crate::mysql::agent::host::fact;
 use crate::mysql::config::Config;
 use crate::mysql::connection::Connection;
@@ -172,9 +172,8 @@ pub(super) fn publish(node: &PairHost<'_>, server: &Server) -> Result<()> {
         )
     };
     let lines = search().unwrap_or_else(|error| vec![format!("cannot read the rows: {error}")]);
-    let json = serde_json::to_string(&lines).map_err(|error| Error::os("encoding the rows", error))?;
     node.cluster
-        .publish_private(&name, Some(&escape_non_ascii(&json)))
+        .publish_private(&name, Some(&store::ascii_json(&lines)?))
         .map(drop)
 }
 

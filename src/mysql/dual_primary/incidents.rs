@@ -5,11 +5,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::host::PairHost;
+use crate::cluster::Cluster;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::status::{FenceResult, Status};
-use crate::cluster::{Cluster, escape_non_ascii};
-use crate::error::{Error, Result};
-use crate::format;
+use crate::error::Result;
 use crate::mysql::agent::host::fact;
 use crate::mysql::node::{LocalServer, Store};
 use crate::ocf::Outcome;
@@ -48,8 +47,7 @@ pub(crate) enum Event {
 
 /// Oldest first. An unreadable list is empty: nothing depends on it.
 pub(crate) fn stored(cib: &Configuration, resource: &str) -> Vec<Incident> {
-    let text = cib.option(&fact(resource, OPTION));
-    text.and_then(|text| format::list(text).ok()).unwrap_or_default()
+    cib.stored_list(&fact(resource, OPTION)).unwrap_or_default()
 }
 
 /// The stored incidents and those that Pacemaker knows, oldest first.
@@ -111,9 +109,7 @@ pub(crate) fn store(cluster: &Cluster, resource: &str) -> Result<()> {
     if incidents == stored(&cib, resource) {
         return Ok(());
     }
-    let entries: Vec<_> = incidents.iter().map(format::versioned).collect();
-    let json = serde_json::to_string(&entries).map_err(|error| Error::os("encoding the history", error))?;
-    cluster.set_property(&fact(resource, OPTION), &escape_non_ascii(&json))
+    cluster.store_list(&fact(resource, OPTION), &incidents)
 }
 
 /// Makes a later monitor ask Pacemaker again.

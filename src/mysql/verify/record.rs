@@ -7,9 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{TableName, Verdict};
 use crate::cluster::configuration::Configuration;
-use crate::cluster::{Cluster, Tools, escape_non_ascii};
-use crate::error::{Error, Result};
-use crate::format;
+use crate::cluster::{Cluster, Tools};
+use crate::error::Result;
 use crate::mysql::agent::host::fact;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
@@ -25,9 +24,12 @@ pub(crate) struct Record {
     /// When all tables of all nodes were last compared, in RFC 3339 format.
     pub(crate) at: Option<String>,
     pub(crate) differences: Vec<Difference>,
-    /// More tables differ than are named. Only a complete comparison clears this.
+    /// More tables may differ than are named. Only a complete comparison clears this.
     pub(crate) has_more: bool,
     pub(crate) skipped: Vec<Skipped>,
+    /// Why the stored record cannot be read.
+    #[serde(skip)]
+    pub(crate) defect: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,15 +60,31 @@ pub(crate) enum Scope {
 }
 
 impl Record {
-    /// An unreadable record is empty: the next comparison replaces it.
+    /// If the record is unreadable, any table may differ.
     pub(crate) fn read(cib: &Configuration, resource: &str) -> Record {
-        let text = cib.option(&fact(resource, OPTION));
-        text.and_then(|text| format::value(text).ok()).unwrap_or_default()
+        match cib.stored(&fact(resource, OPTION)) {
+            Ok(record) => record.unwrap_or_default(),
+            Err(error) => Record {
+                has_more: true,
+                defect: Some(error.to_string()),
+                ..Record::default()
+            },
+        }
+    }
+
+    /// Whether this node may be on either side of a difference.
+    pub(crate) fn may_differ(&self, node: &str) -> bool {
+        self.has_more
+            || self
+                .differences
+                .iter()
+                .any(|it| it.reference == node || it.nodes.contains(node))
     }
 
     /// Adds the verdicts of a comparison of these nodes with the first of them.
     fn update(&mut self, nodes: &[String], verdicts: &BTreeMap<TableName, Verdict>, scope: Scope) {
         let Some(reference) = nodes.first() else { return };
+        self.defect = None;
         if scope == Scope::Complete {
             self.has_more = false;
             if !verdicts.values().any(|it| matches!(it, Verdict::NotCompared(_))) {
@@ -102,13 +120,20 @@ impl Record {
         self.skipped.truncate(KEPT);
     }
 
-    /// A node now has a copy of the donor's data.
-    fn note_copy(&mut self, node: &str, donor: &str) {
+    /// One of the `members` now has a copy of the donor's data, with its differences.
+    fn note_copy(&mut self, node: &str, donor: &str, members: &[String]) {
         for difference in &mut self.differences {
-            if difference.reference == node {
-                difference.nodes.remove(donor);
-            } else if !difference.nodes.contains(donor) {
+            if !difference.nodes.contains(donor) {
                 difference.nodes.remove(node);
+            } else if difference.reference == node {
+                // The nodes that were equal to the reference now differ from it.
+                difference.nodes = members
+                    .iter()
+                    .filter(|it| *it != node && *it != donor)
+                    .cloned()
+                    .collect();
+            } else {
+                difference.nodes.insert(node.to_owned());
             }
         }
         self.differences.retain(|difference| !difference.nodes.is_empty());
@@ -133,8 +158,8 @@ pub(crate) fn store(
 }
 
 /// After a rebuild.
-pub(crate) fn note_copy(tools: &Tools, resource: &str, node: &str, donor: &str) -> Result<()> {
-    change(tools, resource, |record| record.note_copy(node, donor)).map(drop)
+pub(crate) fn note_copy(tools: &Tools, resource: &str, node: &str, donor: &str, members: &[String]) -> Result<()> {
+    change(tools, resource, |record| record.note_copy(node, donor, members)).map(drop)
 }
 
 fn change(tools: &Tools, resource: &str, edit: impl FnOnce(&mut Record)) -> Result<Record> {
@@ -143,9 +168,7 @@ fn change(tools: &Tools, resource: &str, edit: impl FnOnce(&mut Record)) -> Resu
     let mut record = before.clone();
     edit(&mut record);
     if record != before {
-        let json = serde_json::to_string(&format::versioned(&record));
-        let json = json.map_err(|error| Error::os("encoding the result", error))?;
-        cluster.set_property(&fact(resource, OPTION), &escape_non_ascii(&json))?;
+        cluster.store(&fact(resource, OPTION), &record)?;
     }
     Ok(record)
 }
@@ -181,9 +204,11 @@ mod tests {
         assert_eq!((record.differences.len(), record.skipped.len()), (2, 2));
         update(&mut record, &["n3", "n1"], &Verdict::Equal, 1, Scope::Partial);
         assert_eq!((record.differences.len(), record.skipped.len()), (1, 1));
-        record.note_copy("n2", "n3");
-        assert_eq!(record.differences.len(), 1);
-        record.note_copy("n3", "n1");
+        for (node, donor, differing) in [("n2", "n3", "n2 n3"), ("n3", "n1", "n2"), ("n1", "n2", "n3")] {
+            record.note_copy(node, donor, &all.map(str::to_owned));
+            assert_eq!(Vec::from_iter(record.differences[0].nodes.clone()).join(" "), differing);
+        }
+        record.note_copy("n3", "n1", &all.map(str::to_owned));
         assert_eq!(record.differences.len(), 0);
 
         update(&mut record, &all, &differs, KEPT + 1, Scope::Partial);

@@ -55,7 +55,7 @@ impl<'a> Location<'a> {
         };
         let settings = context
             .as_ref()
-            .and_then(|it| shared::settings(&it.configuration, &it.resource.id));
+            .and_then(|it| shared::settings(&it.configuration, &it.resource.id).ok()?);
         Ok(Location {
             is_live: settings.is_some_and(|settings| settings.directory == directory),
             options,

@@ -66,8 +66,12 @@ pub(crate) fn run(context: Result<ClusterContext>, command: Option<&Command>) ->
             }
             take::require_outside_data(&context.resource, directory)?;
             let mut settings = match shared::settings(&context.configuration, &context.resource.id) {
-                Some(settings) => settings,
-                None => first_settings()?,
+                Ok(Some(settings)) => settings,
+                Ok(None) => first_settings()?,
+                Err(error) => {
+                    output::say_wrapped("", &format!("Replacing the previous settings: {error}."));
+                    first_settings()?
+                }
             };
             settings.directory.clone_from(directory);
             settings.minute_of_day = at.unwrap_or(settings.minute_of_day);
@@ -97,7 +101,7 @@ fn first_settings() -> Result<BackupSettings> {
 
 fn require_settings(context: &ClusterContext) -> Result<BackupSettings> {
     let missing = || Error::State("backups are not set up: baton backup setup /var/backups/baton".to_owned());
-    shared::settings(&context.configuration, &context.resource.id).ok_or_else(missing)
+    shared::settings(&context.configuration, &context.resource.id)?.ok_or_else(missing)
 }
 
 fn schedule(settings: &BackupSettings) -> String {
@@ -113,7 +117,7 @@ fn schedule(settings: &BackupSettings) -> String {
 }
 
 fn show(context: &ClusterContext) -> Result<Health> {
-    let Ok(settings) = require_settings(context) else {
+    let Some(settings) = shared::settings(&context.configuration, &context.resource.id)? else {
         output::say("Backups are not set up. To begin:\n    baton backup setup /var/backups/baton");
         return Ok(Health::Degraded);
     };

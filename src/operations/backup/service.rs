@@ -34,7 +34,7 @@ pub(crate) fn run(resource: &str) {
     let mut last_error = None;
     loop {
         let stepped = cache.current(resource).and_then(|context| {
-            let settings = shared::settings(&context.configuration, resource);
+            let settings = shared::settings(&context.configuration, resource)?;
             match &settings {
                 Some(settings) => service.step(context, settings),
                 None => service.stop(context),
@@ -203,7 +203,7 @@ pub(super) fn is_healthy_replica(context: &ClusterContext, node: &str) -> bool {
         Topology::Standalone | Topology::SinglePrimary => context.score(node) >= Some(score::REPLICA_ASYNC.into()),
     };
     let compared = Record::read(&context.configuration, &context.resource.id);
-    let differs = compared.differences.iter().any(|it| it.nodes.contains(node));
+    let differs = compared.has_more || compared.differences.iter().any(|it| it.nodes.contains(node));
     is_healthy && !differs && context.is_ready(node) && context.last_primary().is_some_and(|primary| primary != node)
 }
 

@@ -116,9 +116,8 @@ fn repair(context: &mut ClusterContext, condition: &Condition) -> Result<()> {
         (Some(Surplus::Nothing), _) => return waits("its GTIDs do not explain its problem"),
     };
     let compared = verify::record::Record::read(&context.configuration, &context.resource.id);
-    let mut differences = compared.differences.iter();
-    if differences.any(|it| it.reference == node || it.nodes.contains(&node)) {
-        return waits("baton verify has found rows that differ");
+    if compared.may_differ(&node) {
+        return waits("its rows may differ, according to the last baton verify");
     }
     rebuild_node(context, &cause)
 }
@@ -138,10 +137,7 @@ fn rebuild_node(context: &mut ClusterContext, cause: &str) -> Result<()> {
     if context.primary().is_none_or(|primary| primary == node) || context.other_primary(&node).is_some() {
         return refuse("there is no other primary, or this node is the primary of another database");
     }
-    // A replica whose rows differ would pass them on.
-    let compared = verify::record::Record::read(&context.configuration, &context.resource.id);
-    let donor = context.primary().filter(|_| !compared.differences.is_empty());
-    let from = match rebuild::source(context, &context.overview()?, &node, donor.as_deref())? {
+    let from = match rebuild::source(context, &context.overview()?, &node, None)? {
         Answer::Yes(from) => from,
         Answer::No(reason) => return refuse(&reason),
     };
@@ -158,7 +154,7 @@ fn rebuild_node(context: &mut ClusterContext, cause: &str) -> Result<()> {
         end_standby(context)?;
     }
     fetched?;
-    verify::record::note_copy(&context.tools, &context.resource.id, &node, &from)?;
+    verify::record::note_copy(&context.tools, &context.resource.id, &node, &from, &context.nodes())?;
     report(
         context,
         Action::Rebuilt,

@@ -4,7 +4,7 @@ use lab::family::{Words, both};
 
 use super::{MARIADB, MYSQL_9, Scenario, test};
 use crate::script::Expect::{CaughtUp, Prints};
-use crate::script::Step::{Baton, CleanUp, Expect, Shell, Sql};
+use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Shell, Sql};
 use crate::script::Who::{Primary, Replica};
 
 /// A composite key over three chunks, a binary key, no key at all, and a row that keeps returning to an earlier value.
@@ -85,6 +85,19 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
         // The timer's service.
         Shell(Replica, both("systemctl start baton-verify")),
         Expect(Prints(Replica, "baton status", &[both("these tables differ")])),
+        Cluster(
+            "for name in verified backup; do crm_attribute --set-name baton --name baton-db-$name --update '{'; done",
+        ),
+        Expect(Prints(
+            Replica,
+            "baton status",
+            &[
+                both("it is unknown whether the rows are equal"),
+                both("no backups are taken"),
+                both("exit status 1"),
+            ],
+        )),
+        Cluster("crm_attribute --set-name baton --name baton-db-backup --delete"),
         Shell(
             Primary,
             both("systemctl enable --now baton-verify.timer && systemctl start baton-verify"),

@@ -8,12 +8,13 @@ use serde::Serialize;
 
 use super::attributes::needing_repair;
 use super::{EpochRead, Host};
-use crate::cluster::{Cluster, Running, escape_non_ascii};
+use crate::cluster::store::unreadable_option;
+use crate::cluster::{Cluster, Running};
 use crate::error::{Error, Result};
 use crate::mysql::decide::connectivity::Connectivity;
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::observe;
-use crate::mysql::state::format::{self, Defect, StoredEpoch, versioned};
+use crate::mysql::state::format::{self, StoredEpoch, versioned};
 use crate::mysql::state::format1::Standing;
 use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Role, Server};
 use crate::ocf::log;
@@ -26,20 +27,8 @@ pub(crate) fn fact(instance: &str, what: &str) -> String {
     format!("baton-{instance}-{what}")
 }
 
-pub(crate) fn unreadable_option(name: &str, text: &str, defect: &Defect) -> Error {
-    Error::Unreadable {
-        place: format!("cluster option {name}"),
-        why: format!("{defect}; the value begins with '{text:.24}'"),
-    }
-}
-
 pub(super) fn json(value: &impl Serialize) -> Result<String> {
     serde_json::to_string(value).map_err(|error| Error::State(format!("cannot write a value as JSON: {error}")))
-}
-
-/// For values with names that a database user has chosen.
-pub(super) fn ascii_json(value: &impl Serialize) -> Result<String> {
-    Ok(escape_non_ascii(&json(value)?))
 }
 
 impl Host<'_> {

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use super::cluster::ascii_json;
-use super::{Host, unreadable_option};
+use super::Host;
+use crate::cluster::store::{ascii_json, encode, unreadable_option};
 use crate::error::{Error, Result};
 use crate::mysql::decide::events::{correction, to_record};
 use crate::mysql::dialect::events;
@@ -48,7 +48,7 @@ impl Host<'_> {
             if !self.is_latest_primary(epoch)? {
                 return Ok(events);
             }
-            let text = ascii_json(&format::versioned(&current))?;
+            let text = encode(&current)?;
             if text.len() >= MOST_BYTES {
                 let count = events.len();
                 return Err(Error::State(format!(

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use super::{Host, unreadable_option};
+use super::Host;
+use crate::cluster::store::unreadable_option;
 use crate::cluster::totem::Totem;
 use crate::error::Result;
 use crate::mysql::history::{Promotion, with};

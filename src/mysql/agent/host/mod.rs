@@ -28,7 +28,7 @@ use crate::mysql::config::Config;
 use crate::mysql::state::Condition;
 use crate::ocf::env::Context;
 pub(crate) use attributes::UnreadableAttribute;
-pub(crate) use cluster::{fact, unreadable_option};
+pub(crate) use cluster::fact;
 pub(crate) use store::directory;
 
 pub(crate) struct Host<'a> {

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::Host;
-use super::cluster::ascii_json;
+use crate::cluster::store::encode;
 use crate::error::{Error, Result};
 use crate::mysql::dialect::{events, is_denied};
 use crate::mysql::node::{LocalServer, Store};
 use crate::mysql::server::{disk, outdated};
-use crate::mysql::state::{Event, EventStatus, Liveness, Notices, Role, StoppedEvent, format};
+use crate::mysql::state::{Event, EventStatus, Liveness, Notices, Role, StoppedEvent};
 use crate::ocf::log;
 use crate::sys::files;
 
@@ -35,7 +35,7 @@ impl Host<'_> {
         }
         notices.full_disk = disk::nearly_full(self.config, &self.record()?.binlog_base);
         if notices != Notices::default() {
-            let text = ascii_json(&format::versioned(&notices))?;
+            let text = encode(&notices)?;
             if !self.is_marked(NOTICES, "")? {
                 self.mark_as(NOTICES, "")?;
             }

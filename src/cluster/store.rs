@@ -1,0 +1,61 @@
+//! baton's values in cluster options and node attributes, as versioned JSON. An unreadable value is an error, never absent.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Cluster;
+use super::configuration::Configuration;
+use crate::error::{Error, Result};
+use crate::format::{self, Defect};
+
+impl Configuration {
+    /// None if the option is not set.
+    pub(crate) fn stored<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>> {
+        let Some(text) = self.option(name) else { return Ok(None) };
+        format::value(text)
+            .map(Some)
+            .map_err(|defect| unreadable_option(name, text, &defect))
+    }
+
+    /// Empty if the option is not set.
+    pub(crate) fn stored_list<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<T>> {
+        let text = self.option(name).unwrap_or("[]");
+        format::list(text).map_err(|defect| unreadable_option(name, text, &defect))
+    }
+}
+
+impl Cluster {
+    pub(crate) fn store(&self, name: &str, value: &impl Serialize) -> Result<()> {
+        self.set_property(name, &encode(value)?)
+    }
+
+    pub(crate) fn store_list(&self, name: &str, entries: &[impl Serialize]) -> Result<()> {
+        let entries: Vec<_> = entries.iter().map(format::versioned).collect();
+        self.set_property(name, &ascii_json(&entries)?)
+    }
+}
+
+/// An object with its `format` field.
+pub(crate) fn encode(value: &impl Serialize) -> Result<String> {
+    ascii_json(&format::versioned(value))
+}
+
+/// XML, and thus the CIB and the attributes, cannot hold every character.
+pub(crate) fn ascii_json(value: &impl Serialize) -> Result<String> {
+    let json = serde_json::to_string(value).map_err(|error| Error::os("encoding JSON", error))?;
+    let mut text = String::new();
+    for unit in json.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte @ ..0x7f) => text.push(byte.into()),
+            _ => text += &format!("\\u{unit:04x}"),
+        }
+    }
+    Ok(text)
+}
+
+pub(crate) fn unreadable_option(name: &str, text: &str, defect: &Defect) -> Error {
+    Error::Unreadable {
+        place: format!("cluster option {name}"),
+        why: format!("{defect}; the value begins with '{text:.24}'"),
+    }
+}
