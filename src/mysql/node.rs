@@ -49,8 +49,8 @@ pub(crate) trait LocalServer {
     fn make_read_only(&self) -> Result<()>;
     /// Kills the server. It is gone when this returns.
     fn kill(&self) -> Result<()>;
-    /// Copies the end of a crashed primary's binary log, because crash recovery may remove transactions from it.
-    fn copy_binlog_tail(&self, record: &Record) -> Result<()>;
+    /// Copies a crashed primary's binary log after `replicated`, because crash recovery may remove transactions from it.
+    fn copy_binlog_tail(&self, record: &Record, replicated: &Position) -> Result<()>;
 
     /// Stops receiver and applier, also while the receiver tries to reach a host that is off, or a worker is blocked.
     fn stop_replication(&self, database: &mut dyn Database) -> Result<()>;

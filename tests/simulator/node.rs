@@ -191,7 +191,7 @@ impl LocalServer for FakeNode {
     }
 
     /// A copy: nobody decides by it.
-    fn copy_binlog_tail(&self, _record: &Record) -> Result<()> {
+    fn copy_binlog_tail(&self, _record: &Record, _replicated: &Position) -> Result<()> {
         Ok(())
     }
 

@@ -1,6 +1,7 @@
 //! How a server is started, and what a crash may have taken from it.
 
 use crate::mysql::config::Policy;
+use crate::mysql::gtid::Position;
 use crate::mysql::state::{Damage, Epoch, Record, Risk, Role, Server};
 
 /// What crash recovery does with transactions that are in the binary log and were not confirmed.
@@ -22,6 +23,16 @@ pub(crate) fn recovery(record: &Record, epoch: Option<&Epoch>, own_name: &str, p
         Recovery::Truncate
     } else {
         Recovery::Commit
+    }
+}
+
+/// Up to where the successor of a crashed primary has its transactions. The position of a later epoch does not show that, because
+/// MariaDB reuses the sequence numbers of the others.
+pub(crate) fn replicated(record: &Record, epoch: Option<&Epoch>) -> Position {
+    match (&record.epoch, epoch) {
+        (Some(own), Some(epoch)) if epoch.parent() == Some(own.id()) => epoch.position.clone(),
+        (Some(own), _) => own.position.clone(),
+        (None, _) => Position::default(),
     }
 }
 

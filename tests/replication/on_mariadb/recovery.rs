@@ -41,6 +41,7 @@ fn a_killed_primary_drops_the_tail_that_nobody_confirmed_and_keeps_a_copy() {
     let kept = kept_rows(&lab, N1);
     let has = |writer: u64| kept.contains(&format!("({}, ", writer * 1_000_000));
     assert!((1..=4).any(has), "{kept}");
+    assert!(!kept.contains("(101, ") && !kept.contains("@1=101\n"), "{kept}");
 }
 
 /// Its data are those of a backup now, which has no binary logs: there is nothing to drop, and nothing to keep a copy of.

@@ -5,7 +5,7 @@ use crate::error::{Error, Result};
 use crate::mysql::agent::replication::{acknowledge, follow};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::agent::upgrade;
-use crate::mysql::decide::start::{Recovery, damage, recovery};
+use crate::mysql::decide::start::{Recovery, damage, recovery, replicated};
 use crate::mysql::server::datadir;
 use crate::mysql::state::{Damage, Epoch, Liveness, Record, Role, Server};
 use crate::ocf::{Outcome, log};
@@ -83,8 +83,11 @@ fn before_launch(
     record: &Record,
     epoch: &Result<Option<Epoch>>,
 ) -> Result<Recovery> {
+    let replicated = replicated(record, epoch.as_ref().ok().and_then(Option::as_ref));
     let copied = match recovery {
-        Recovery::Truncate => log::phase("back up binary log", || resource.server.copy_binlog_tail(record)),
+        Recovery::Truncate => log::phase("back up binary log", || {
+            resource.server.copy_binlog_tail(record, &replicated)
+        }),
         Recovery::Commit => Ok(()),
     };
     let recovery = match copied {

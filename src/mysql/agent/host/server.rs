@@ -103,10 +103,11 @@ impl LocalServer for Host<'_> {
         daemon::kill(&self.config.datadir, self.context.deadline)
     }
 
-    fn copy_binlog_tail(&self, record: &Record) -> Result<()> {
+    fn copy_binlog_tail(&self, record: &Record, replicated: &Position) -> Result<()> {
+        let deadline = self.context.deadline.within(self.context.deadline.remaining() / 4);
         let product = daemon::product(&daemon::binary(self.config)?, self.context.deadline)?;
         match product.can_truncate() {
-            true => binlog_copy::copy_tail(&store::directory(self.instance()), record),
+            true => binlog_copy::copy_tail(&store::directory(self.instance()), record, replicated, deadline),
             false => Ok(()),
         }
     }
