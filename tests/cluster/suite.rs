@@ -48,10 +48,15 @@ pub(crate) fn run() -> ExitCode {
         }
     }
     for flavour in [Flavour::Trixie, Flavour::Sid] {
-        for shape in [Shape::new(flavour, 2), Shape::dual_primary(flavour)] {
-            let name = format!("upgrade::{shape}::from_{}", upgrades::LATEST);
+        let pair = Shape::new(flavour, 2);
+        let name = format!("upgrade::{pair}::from_{}", upgrades::VERSION_1_0);
+        tests.push(trial(name, Tier::Release, move |name| {
+            in_own_lab(name, pair, upgrades::from_1_0)
+        }));
+        for shape in [pair, Shape::dual_primary(flavour)] {
+            let name = format!("upgrade::{shape}::from_{}", upgrades::VERSION_0_1);
             tests.push(trial(name, Tier::Release, move |name| {
-                in_own_lab(name, shape, upgrades::from_latest)
+                in_own_lab(name, shape, upgrades::from_0_1)
             }));
         }
     }

@@ -55,15 +55,16 @@ impl Release {
     }
 }
 
-/// The latest release, whose clusters its own `baton setup` builds, with alerts and HTTP.
-pub(crate) const LATEST: &str = "08f3bee";
+/// The releases whose own `baton setup` builds their cluster, with alerts and HTTP.
+pub(crate) const VERSION_0_1: &str = "08f3bee";
+pub(crate) const VERSION_1_0: &str = "fa44bb2";
 const ALERT_PROGRAM: &str = "printf '#!/bin/sh\\ncat >>/root/alerts\\n' >/root/alert && chmod 700 /root/alert";
 /// The step of docs/upgrading.md before the upgrade of two primaries.
 const NO_THROTTLING: &str = "crm_attribute --name load-threshold --update 10000%";
 const INSTALL_PACKAGE: &str = "cat >/root/baton.deb && dpkg --force-confnew --install /root/baton.deb";
 
-pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
-    let old = PathBuf::from(lab::output(lab.script("tests/old-build", &[LATEST]))?.trim());
+fn set_up_by<'a>(commit: &str, screen: &'a Screen, lab: &'a Lab) -> Result<Fixture<'a>> {
+    let old = PathBuf::from(lab::output(lab.script("tests/old-build", &[commit]))?.trim());
     let new = lab::install::package()?.join("baton");
     lab.down()?;
     lab.command(&["bare", "--image", "preinstalled"])?;
@@ -75,10 +76,21 @@ pub(crate) fn from_latest(screen: &Screen, lab: &Lab) -> Result<()> {
     for node in lab.nodes() {
         lab.shell(node, ALERT_PROGRAM)?;
     }
-    let mut fixture = Fixture::set_up_with(screen, lab, "--serve=node --alert-program /root/alert --alert-delay 1s")?;
+    let fixture = Fixture::set_up_with(screen, lab, "--serve=node --alert-program /root/alert --alert-delay 1s")?;
     for node in lab.nodes() {
         lab.feed(node, PROVIDE_BUILDS, &new)?;
     }
+    Ok(fixture)
+}
+
+pub(crate) fn from_1_0(screen: &Screen, lab: &Lab) -> Result<()> {
+    let mut fixture = set_up_by(VERSION_1_0, screen, lab)?;
+    assert!(fixture.heals_itself);
+    fixture.check(scenarios::named("upgrade-between-failovers")?)
+}
+
+pub(crate) fn from_0_1(screen: &Screen, lab: &Lab) -> Result<()> {
+    let mut fixture = set_up_by(VERSION_0_1, screen, lab)?;
     if lab.is_dual_primary() {
         lab.shell(Node::FIRST, NO_THROTTLING)?;
     }

@@ -3,7 +3,8 @@
 use lab::Fault::Kill;
 use lab::family::{Words, both};
 
-use super::{MARIADB, Scenario, release};
+use super::healing::CRASH_AND_REJOIN;
+use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, Scenario, release};
 use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Nobody, Prints, Whole};
 use crate::script::Step::{self, Baton, Cluster, Expect, Hit, Measure, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
@@ -60,6 +61,23 @@ pub(super) const WITH_OLD_BUILD: &[Scenario] = &[
             Expect(Prints(Successor, "baton verify", &[both("exit status 0")])),
             Hit(Successor, Kill),
             Expect(NewPrimary),
+        ],
+    },
+    Scenario {
+        name: "upgrade-between-failovers",
+        story: "two nodes are upgraded one by one; each crashes with unreplicated transactions while their versions differ",
+        runs: &[],
+        bound: 5,
+        script: &[
+            LATE_FALLBACK,
+            Shell(Replica, NEW),
+            Shell(Replica, RESTART_MAINTENANCE),
+            CRASH_WITH_TAIL,
+            CRASH_WITH_TAIL,
+            Shell(Primary, NEW),
+            Shell(Primary, RESTART_MAINTENANCE),
+            CRASH_WITH_TAIL,
+            EARLY_FALLBACK,
         ],
     },
     Scenario {
@@ -125,6 +143,10 @@ pub(super) const WITH_OLD_BUILD: &[Scenario] = &[
         ],
     },
 ];
+
+const RESTART_MAINTENANCE: Words = both("systemctl restart baton-maintenance");
+/// The former primary rejoins only if it recognizes its successor's epoch as a descendant of its own.
+const CRASH_WITH_TAIL: Step = Step::Steps(&[SAFE, Step::Steps(&CRASH_AND_REJOIN), PROVEN]);
 
 const TRUNCATE_RECORD: Words = both("truncate --size 40 /var/lib/baton/db/record.json");
 const CORRUPT_EPOCH: &str = "crm_attribute --type crm_config --set-name baton --name baton-db-epoch --update '{\"num'";
