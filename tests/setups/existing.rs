@@ -80,7 +80,20 @@ location rather-n1 sql-all role=Promoted 200: n1
 END"#;
 
 #[test]
-fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted_and_backed_up() {
+fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
+    adopt_and_fail_over();
+}
+
+#[test]
+#[ignore = "release check"]
+fn an_adopted_cluster_is_verified_and_backed_up() {
+    let nodes = adopt_and_fail_over();
+    systemd::return_to_n1(&nodes);
+    nodes.run_on_n1("baton verify");
+    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
+}
+
+fn adopt_and_fail_over() -> Nodes {
     let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
@@ -112,9 +125,7 @@ fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted_and_backed_up() {
         .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
         .expect(0);
     a_failover_loses_nothing(&nodes);
-    systemd::return_to_n1(&nodes);
-    nodes.run_on_n1("baton verify");
-    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
+    nodes
 }
 
 /// What keeps replication from starting, or would be lost, unless setup knows of it.

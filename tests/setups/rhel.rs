@@ -29,19 +29,13 @@ fn start() -> Nodes {
 fn two_rhel_nodes_become_a_cluster_that_their_firewalls_do_not_break() {
     let nodes = start();
     nodes.start_client();
-    let setup = format!("cd /root && {}", nodes.setup(2).replace(" --without-drill", ""));
+    let setup = format!("cd /root && {}", nodes.setup(2));
 
     let refusal = nodes.sh("n1", &setup).expect(1).stdout;
     let locked_out = format!("n2: firewalld does not admit {}.13 to TCP 3306", nodes.network());
     assert!(words(&refusal).contains(&locked_out), "{refusal}");
     let setup = format!("{setup} --client $NET.13");
-    failures_after_the_first_step_are_rolled_back(&nodes, &setup);
-
-    let printed = nodes.run_on_n1(&setup);
-    eprintln!("{printed}");
-    for part in ["n2 was fenced in", "n2 is primary: writes"] {
-        assert!(printed.contains(part), "{printed}");
-    }
+    eprintln!("{}", nodes.run_on_n1(&setup));
     for node in BOTH {
         nodes.run_on(
             node,
@@ -49,7 +43,8 @@ fn two_rhel_nodes_become_a_cluster_that_their_firewalls_do_not_break() {
              test ! -e /etc/mysql && ! command -v crm && pcs resource config db-clone && crm_verify --live-check",
         );
     }
-    nodes.run_on_n1("baton doctor");
+    let codes = nodes.run_on_n1("baton doctor --json | grep '\"code\"' | grep -v single-fence-device");
+    assert!(codes.lines().all(|line| line.contains("fencing-untested")), "{codes}");
     assert!(!changes(&nodes, &setup));
 
     a_failover_loses_nothing(&nodes);
@@ -60,6 +55,21 @@ fn two_rhel_nodes_become_a_cluster_that_their_firewalls_do_not_break() {
     nodes.run_on_n1("baton remove --all --yes");
     nodes.await_all_writes("n2");
     nodes.run_on("n2", "systemctl is-active mysqld && systemctl is-enabled mysqld");
+}
+
+/// In CI, existing.rs has a rollback and used.rs has the drill.
+#[test]
+#[ignore = "release check"]
+fn a_failed_setup_of_rhel_nodes_is_rolled_back_and_the_next_one_passes_its_drill() {
+    let nodes = start();
+    nodes.start_client();
+    let setup = format!("cd /root && {} --client $NET.13", nodes.setup(2)).replace(" --without-drill", "");
+    failures_after_the_first_step_are_rolled_back(&nodes, &setup);
+    let printed = nodes.run_on_n1(&setup);
+    for part in ["n2 was fenced in", "n2 is primary: writes"] {
+        assert!(printed.contains(part), "{printed}");
+    }
+    nodes.run_on_n1("baton doctor");
 }
 
 /// By then n2 has its packages, and both firewalls are open.

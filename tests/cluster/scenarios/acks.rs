@@ -56,7 +56,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         story: "an account statement waits for an acknowledgement while it holds the privilege lock: the primary continues alone",
         runs: &[
             test(MARIADB, 2),
-            test(MYSQL_9, 3),
+            test(MYSQL_9, 2),
             release(MYSQL_8_0, 2),
             release(MYSQL_8_4, 3),
             release(DEBIAN_12, 2),

@@ -25,8 +25,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         name: "dropped-table-restored",
         story: "a backup, two crashes that leave uncommitted transactions and rebuilt nodes, a DROP TABLE, and three commands",
         runs: &[
-            test(MARIADB, 2),
-            test(MYSQL_9, 3),
+            test(MYSQL_9, 2),
+            // In CI, restored-after-failback does the same on MariaDB with one crash.
+            release(MARIADB, 2),
             release(MYSQL_8_4, 3),
             release(MYSQL_8_0, 2),
             release(DEBIAN_12, 2),

@@ -214,7 +214,7 @@ pub(super) const OF_A_PAIR: Scenario = Scenario {
     // Nothing is written while the replica is away: so nothing is lost, which nobody can prove.
     name: "pair-loss-accepted",
     story: "the primary is lost for good, and an administrator goes on with the replica that was away",
-    runs: &[test(MARIADB, 2), release(MYSQL_8_0, 2)],
+    runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
     bound: 5,
     script: &[
         FENCED_NODES_STAY_OFF,

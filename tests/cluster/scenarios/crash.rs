@@ -51,6 +51,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             release(MYSQL_9, 3),
             release(MYSQL_8_4, 3),
             test(MARIADB, 2),
+            test(MYSQL_9, 2),
             release(MARIADB, 3),
             release(MYSQL_8_0, 2),
             release(DEBIAN_12, 2),

@@ -93,7 +93,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         name: "primary-keeps-only-corosync",
         story: "the primary loses its clients and its replicas while Corosync works: a replica takes over",
         runs: &[
-            test(MARIADB, 2),
+            release(MARIADB, 2),
             release(MARIADB, 3),
             release(MYSQL_8_0, 2),
             release(MYSQL_8_4, 3),

@@ -98,8 +98,8 @@ impl Scenario {
 
     pub(crate) fn suits_production(&self) -> bool {
         match self.name {
-            // Doctor rightly objects to the workload's MEMORY table.
-            "doctor" => false,
+            // Doctor and verify rightly object to the workload's MEMORY table.
+            "doctor" | "rows-compared" => false,
             // These scripts log in while commits wait, which the workload's account changes prevent on MySQL.
             "ten-crashes" | "replica-ahead-after-crash" => false,
             // It adds rows outside the binary log, and the workload has a size parameter instead.

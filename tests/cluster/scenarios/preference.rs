@@ -11,7 +11,7 @@ use crate::script::Who::{Primary, Replica, Sibling};
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "promotion-chosen",
     story: "one replica is excluded from promotion, then preferred, and the primary's node loses power",
-    runs: &[test(MYSQL_9, 3), release(MARIADB, 3)],
+    runs: &[test(MARIADB, 3), release(MYSQL_9, 3)],
     bound: 12,
     script: &[
         Expect(Prints(

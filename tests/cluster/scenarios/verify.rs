@@ -2,7 +2,7 @@
 
 use lab::family::{Words, both};
 
-use super::{MARIADB, MYSQL_9, Scenario, test};
+use super::{MARIADB, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{CaughtUp, Prints};
 use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Shell, Sql};
 use crate::script::Who::{Primary, Replica};
@@ -47,7 +47,7 @@ const DAMAGE: Words = unlogged!(
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "rows-compared",
     story: "baton verify finds equal rows under load, and then the changes that a replica has made without a binary log",
-    runs: &[test(MARIADB, 2), test(MYSQL_9, 3)],
+    runs: &[test(MARIADB, 2), test(MYSQL_9, 2), release(MYSQL_9, 3)],
     bound: 5,
     script: &[
         CleanUp,

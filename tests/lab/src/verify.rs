@@ -70,9 +70,15 @@ fn contents_equal(lab: &Lab, scope: Scope) -> Result<()> {
         let server = server.map_err(|error| format!("{node}: {error}"))?;
         Contents::read(server, lab.family(), scope).map_err(|problem| format!("{node}: {problem}"))
     };
-    let first = read(Node::FIRST)?;
-    for node in lab.nodes().skip(1) {
-        let compared = first.require_equal(&read(node)?);
+    let all = std::thread::scope(|threads| {
+        let readers = Vec::from_iter(lab.nodes().map(|node| threads.spawn(move || read(node))));
+        let results = readers
+            .into_iter()
+            .map(|reader| reader.join().map_err(|_| "a reader has panicked")?);
+        results.collect::<Result<Vec<Contents>>>()
+    })?;
+    for (node, contents) in lab.nodes().zip(&all).skip(1) {
+        let compared = all[0].require_equal(contents);
         compared.map_err(|problem| format!("{} and {node}: {problem}", Node::FIRST))?;
     }
     Ok(())
