@@ -10,7 +10,7 @@ use crate::health::Health;
 use crate::health::problems::{accept_loss_option, revocation};
 use crate::health::summary::summarize;
 use crate::mysql::admin::lone_boot::LoneBoot;
-use crate::mysql::admin::overview::Overview;
+use crate::mysql::admin::overview::{Member, Overview};
 use crate::mysql::dual_primary::record;
 use crate::output::{self, ask, confirm};
 use crate::remote;
@@ -50,6 +50,11 @@ pub(crate) fn accept(context: &mut ClusterContext, lost: Option<&str>) -> Result
         return Ok(Health::Degraded);
     };
     let nodes: Vec<&str> = waiting.iter().map(|(node, _)| *node).collect();
+    if nodes.iter().all(|node| overview.has_diverged(node)) {
+        let text = "Two nodes have diverged. First stop the one whose data you give up: baton standby NODE. Nothing was changed.";
+        output::say_wrapped("", text);
+        return Ok(Health::Degraded);
+    }
     let text = format!("{} would be promoted, but: {reason}.", nodes.join(" or "));
     output::say_wrapped("", &text);
     let Some(former) = find_lost_node(context, &overview) else {
@@ -183,7 +188,8 @@ fn describe_loss(overview: &Overview, candidates: &[&str], lost: &str) {
         ))
     };
     let known: Vec<String> = candidates.iter().filter_map(has).collect();
-    let at_risk = if overview.members.iter().any(|member| member.has(Code::BootedAlone)) {
+    let is_stale = |member: &Member| member.has(Code::BootedAlone) || member.has(Code::EpochReverted);
+    let at_risk = if overview.members.iter().any(is_stale) {
         format!("everything that {lost} has committed without this node, over however many hours or days")
     } else {
         format!(
@@ -192,7 +198,7 @@ fn describe_loss(overview: &Overview, candidates: &[&str], lost: &str) {
     };
     let text = format!(
         "These may be permanently lost: {at_risk}; {}. If {lost} comes back with additional transactions, it is quarantined \
-         and keeps them.",
+         and keeps them. Do not boot it while the new primary is off: it may serve its own data again.",
         known.join("; ")
     );
     output::say_wrapped("", &text);

@@ -106,8 +106,10 @@ impl Candidacy {
         branches.find(|branch| self.compared().all(|(node, _)| *node != branch.primary))
     }
 
+    /// None for a branch whose loss was accepted: that consent has advanced the epoch number past it.
     fn other_branch_of(&self, node: &str) -> Option<&EpochId> {
-        self.report_of(node)?.other_branch.as_ref()
+        let branch = self.report_of(node)?.other_branch.as_ref()?;
+        (branch.number >= self.epoch.as_ref()?.last_unproven()).then_some(branch)
     }
 
     /// A new generation starts where the candidate's GTIDs do not describe its data: a node with the same GTIDs may have
