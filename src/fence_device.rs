@@ -148,7 +148,9 @@ impl FenceDevice {
     /// Returns how long that took.
     pub(crate) fn check_status(&self, node: &str) -> Result<Duration> {
         let began = Instant::now();
-        let output = self.call(&self.status_request(node))?;
+        let output = self
+            .command()
+            .run_with(self.status_request(node).as_bytes(), Deadline::after(STATUS_LIMIT))?;
         let printed = printed(&output);
         match output.status.code() {
             Some(0) => Ok(began.elapsed()),
@@ -192,11 +194,16 @@ impl FenceDevice {
         self.agent.trim_start_matches("stonith:")
     }
 
-    fn call(&self, request: &str) -> Result<Output> {
-        let command = match self.program() {
+    fn command(&self) -> Command {
+        match self.program() {
             "fence_baton" => Command::new(RUNNING).args(["fence_baton"]),
             agent => Command::new(format!("/usr/sbin/{agent}")),
-        };
+        }
+    }
+
+    /// The service reads the same environment files as Pacemaker, in which an agent may find its proxy or its SBD device.
+    fn call(&self, request: &str) -> Result<Output> {
+        let command = self.command().with_own_environment();
         command.run_with(request.as_bytes(), Deadline::after(STATUS_LIMIT))
     }
 
@@ -223,7 +230,7 @@ impl FenceDevice {
         let option = |name: &str| self.option(name);
         let mut request = self.agent_options();
         let mut map = option("pcmk_host_map").unwrap_or_default().split([' ', ';']);
-        let plug = map.find_map(|entry| entry.strip_prefix(node)?.strip_prefix(':'));
+        let plug = map.find_map(|entry| entry.strip_prefix(node)?.strip_prefix([':', '=']));
         let argument = option("pcmk_host_argument").unwrap_or("plug");
         if argument != "none" && option("plug").or(option("port")).is_none() {
             request += &format!("{argument}={}\n", plug.unwrap_or(node));
@@ -241,7 +248,7 @@ fn printed(output: &Output) -> String {
 fn hosts<'a>(option: &str, value: &'a str) -> impl Iterator<Item = &'a str> {
     let list = if HOST_LISTS.contains(&option) { value } else { "" };
     let entries = list.split([' ', ',', ';']);
-    entries.filter_map(|entry| entry.split(':').next().filter(|host| !host.is_empty()))
+    entries.filter_map(|entry| entry.split([':', '=']).next().filter(|host| !host.is_empty()))
 }
 
 /// Reads one device per line, in the syntax of `--fence`.

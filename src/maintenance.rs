@@ -40,7 +40,7 @@ pub(crate) fn run() -> Result<Health> {
         for resource in &resources {
             let worker = workers.entry(resource.clone()).or_default();
             worker.step(resource);
-            is_idle &= worker.healer.is_idle();
+            is_idle &= worker.healer.is_idle() && worker.fence_check.is_idle();
         }
         Deadline::after(SHORT_INTERVAL).pause(SHORT_INTERVAL);
         while is_idle && !next.expired() && news() == before {
@@ -77,7 +77,7 @@ impl Worker {
             let resource = resource.to_owned();
             self.backups = Some(std::thread::spawn(move || backup::service::run(&resource)));
         }
-        self.fence_check.step(context);
+        self.fence_check.step(context)?;
         if has_server && context.topology() == Topology::SinglePrimary {
             let (resource, node) = (resource.to_owned(), context.own_name.clone());
             self.fallback

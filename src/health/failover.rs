@@ -62,7 +62,9 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
             // The agent's reason would advise starting that primary, or giving it up.
             (Takeover::Refused(reason), Some(primary)) if reason.code() == Code::NotProven => {
                 let is_behind = !member.acknowledges || member.backlog.is_some();
-                let text = if member.replicates() && is_behind && member.notices.full_disk.is_none() {
+                // A replica registers for semi-sync in its monitor.
+                let is_monitored = !context.configuration.is_in_maintenance(&context.resource.id, node);
+                let text = if is_monitored && member.replicates() && is_behind && member.notices.full_disk.is_none() {
                     format!("it is still catching up with {primary}, which needs no action")
                 } else {
                     format!("only {primary} is known to have every commit")

@@ -2,6 +2,7 @@
 
 use super::problems::Problem;
 use crate::cluster::configuration::{Configuration, Resource};
+use crate::cluster::fencing;
 use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::fence_device::FenceDevice;
@@ -28,20 +29,38 @@ pub(crate) fn devices_for(cib: &Configuration, target: &str) -> Vec<Resource> {
     devices
 }
 
-/// Whether each device of `target` fails on every other node that is up.
+/// Whether a failing device leaves the other nodes without a way to power `target` off.
 pub(super) fn all_fail_for(context: &ClusterContext, target: &str) -> bool {
-    let Ok(status) = context.status() else { return false };
-    let devices = devices_for(&context.configuration, target);
-    let mut paths_fail = Vec::new();
-    for node in status
-        .nodes
-        .iter()
-        .filter(|it| it.is_ready() && !it.remote && it.name != target)
-    {
-        let failing = failing_on(context, &node.name);
-        paths_fail.extend(devices.iter().map(|device| failing.contains(&device.id.as_str())));
+    let (Ok(status), cib) = (context.status(), &context.configuration) else {
+        return false;
+    };
+    let (mut working, mut has_failure) = (Vec::new(), false);
+    for device in devices_for(cib, target) {
+        let can_power_off = !FenceDevice::of(&device).is_manual() && device.agent != "stonith:fence_kdump";
+        for node in cib.nodes_for(&device.id) {
+            if node == target || !status.node(&node).is_some_and(|it| it.is_ready() && !it.remote) {
+                continue;
+            }
+            if failing_on(context, &node).contains(&device.id.as_str()) {
+                has_failure = true;
+            } else if can_power_off {
+                working.push(device.id.clone());
+            }
+        }
     }
-    !paths_fail.is_empty() && !paths_fail.contains(&false)
+    has_failure && !suffice(cib, target, &working)
+}
+
+/// Whether these devices are enough to fence `target`: all of one level, or any one if it has no levels.
+pub(crate) fn suffice(cib: &Configuration, target: &str, devices: &[String]) -> bool {
+    let mut levels = fencing::levels(cib);
+    levels.retain(|level| level.target == target);
+    if levels.is_empty() {
+        return !devices.is_empty();
+    }
+    levels
+        .iter()
+        .any(|level| level.devices.iter().all(|id| devices.contains(id)))
 }
 
 pub(super) fn problems(context: &ClusterContext) -> Vec<Problem> {
@@ -49,8 +68,8 @@ pub(super) fn problems(context: &ClusterContext) -> Vec<Problem> {
     for node in context.configuration.nodes() {
         for device in failing_on(context, &node) {
             let text = format!(
-                "fence device {device} does not work from this node, which needs it to fence a peer. It is checked again every \
-                 minute. For the cause, run on {node}:"
+                "fence device {device} does not work from this node, which needs it to fence a peer. It is checked again at its \
+                 monitor interval. For the cause, run on {node}:"
             );
             let next = "journalctl --unit baton-maintenance --lines 20".to_owned();
             found.push(Problem::on(&node, text, Some(next)).coded(Code::FenceDeviceFailed));

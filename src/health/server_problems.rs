@@ -24,8 +24,14 @@ pub(super) fn all(
         let node = member.node.as_str();
         let mut condition = member.condition.as_ref();
         if primary == Some(node) && overview.waits_for_replicas(member) {
-            found.push(waiting_commits(overview, node));
+            found.push(waiting_commits(status, overview, node));
             condition = condition.filter(|it| it.code != Code::TooFewReplicas);
+        }
+        // No monitor reports a fallback in maintenance mode.
+        let is_unreported =
+            context.configuration.is_in_maintenance(&context.resource.id, node) && !member.has(Code::TooFewReplicas);
+        if primary == Some(node) && is_unreported && overview.is_asynchronous(member) {
+            found.push(asynchronous(node));
         }
         found.extend(super::hooks::veto(context, member));
         if primary.is_none() {
@@ -37,6 +43,9 @@ pub(super) fn all(
             let mut problem = of_condition(overview, member, condition, next);
             if problem.kind == ProblemKind::Other && is_replica && !member.is_faithful() {
                 problem.kind = ProblemKind::ReplicaBroken;
+            }
+            if context.primary().is_none() && overview.has_diverged(node) {
+                problem.problem += ". To continue WITHOUT this node's data:";
             }
             found.push(problem);
         }
@@ -56,11 +65,15 @@ pub(super) fn all(
 fn of_condition(overview: &Overview, member: &Member, condition: &Condition, next: Option<String>) -> Problem {
     // The agent reports too few replicas both before and after the fallback.
     if condition.code == Code::TooFewReplicas && overview.is_asynchronous(member) {
-        let text = "no semi-sync replica is connected, and the primary has fallen back to asynchronous replication: its \
-                    latest commits exist only on this node";
-        return Problem::on(&member.node, text, next).coded(Code::Asynchronous);
+        return asynchronous(&member.node);
     }
     Problem::on(&member.node, &condition.reason, next).coded(condition.code)
+}
+
+fn asynchronous(primary: &str) -> Problem {
+    let text = "no semi-sync replica is connected, and the primary has fallen back to asynchronous replication: its latest \
+                commits exist only on this node";
+    Problem::on(primary, text, None).coded(Code::Asynchronous)
 }
 
 /// For a condition that no command of baton fixes: what shows its cause on the affected node.
@@ -125,7 +138,12 @@ pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Me
     Some(Problem::on(node, text, Some(next)).coded(code))
 }
 
-fn waiting_commits(overview: &Overview, primary: &str) -> Problem {
+fn waiting_commits(status: &Status, overview: &Overview, primary: &str) -> Problem {
+    let has_peer = status.nodes.iter().any(|node| node.is_ready() && node.name != primary);
+    if let Some(lost) = status.nodes.iter().find(|node| node.unclean && !has_peer) {
+        let text = format!("commits are waiting until {} is back, or is known to be off", lost.name);
+        return Problem::on(primary, text, None).coded(Code::CommitsWaiting);
+    }
     let text = format!(
         "commits are waiting for a semi-sync replica to acknowledge them. After {} s (alone_after), the primary falls \
          back to asynchronous replication. On each replica, check:",

@@ -18,6 +18,7 @@ use crate::mysql::admin::overview::{Access, ActionFailure, Cure, FailedAction, H
 use crate::sys::deadline::Deadline;
 
 mod causes;
+mod fencing;
 mod maintenance;
 
 const PAIR: &[&str] = &["n1", "n2"];

@@ -77,18 +77,19 @@ fn decide(status: &Status, resource: &str, own_name: &str) -> Option<(String, Bl
 /// A BMC has no power when its server has none, so the next device is asked if one does not answer.
 fn require_off(context: &ClusterContext, peer: &str) -> Result<()> {
     let mut cause = "no fence device can report its power state".to_owned();
+    let mut reporting_off = Vec::new();
     for resource in fence_paths::devices_for(&context.configuration, peer) {
         let device = FenceDevice::of(&resource);
         if !device.is_callable() || device.is_manual() {
             continue;
         }
         match device.reports_off(peer) {
-            Ok(true) => return Ok(()),
-            Ok(false) => {
-                cause = format!("{} reports it as powered on", resource.id);
-                break;
-            }
+            Ok(true) => reporting_off.push(resource.id),
+            Ok(false) => cause = format!("{} reports it as powered on", resource.id),
             Err(error) => cause = format!("{}: {error}", resource.id),
+        }
+        if fence_paths::suffice(&context.configuration, peer, &reporting_off) {
+            return Ok(());
         }
     }
     Err(Error::State(format!(

@@ -5,104 +5,128 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crate::cluster::Cluster;
+use crate::cluster::configuration::Resource;
 use crate::context::{ClusterContext, PATIENT};
 use crate::error::Result;
 use crate::fence_device::FenceDevice;
 use crate::health::fence_paths;
+use crate::ocf::params::parse_time;
 use crate::output;
 use crate::sys::deadline::Deadline;
-use crate::sys::parallel::at_once;
 
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+const MIN_INTERVAL: Duration = Duration::from_secs(60);
 /// A device that allows one session may be busy with another node's check.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 
-/// By resource ID.
-type Devices = BTreeMap<String, FenceDevice>;
-
+/// The last check of each device, by resource ID.
 #[derive(Default)]
-pub(crate) struct FenceCheck {
-    last: Option<Round>,
-}
+pub(crate) struct FenceCheck(BTreeMap<String, Check>);
 
-struct Round {
-    devices: Devices,
+struct Check {
+    device: FenceDevice,
     started: Instant,
     /// A silent device must not delay the other work of the service.
-    thread: JoinHandle<()>,
+    running: Option<JoinHandle<Result<()>>>,
+    is_failing: bool,
 }
 
 impl FenceCheck {
-    /// Starts a check once in each interval, and when a device has changed.
-    pub(crate) fn step(&mut self, context: &ClusterContext) {
+    /// Checks each device at its monitor interval and after a change, and publishes which ones fail.
+    pub(crate) fn step(&mut self, context: &ClusterContext) -> Result<()> {
         // A check must not compete with a real fencing.
         if !context
             .status()
             .is_ok_and(|status| status.nodes.iter().all(|node| !node.unclean))
         {
-            return;
+            return Ok(());
         }
-        let devices = devices_of_peers(context);
-        if let Some(last) = &self.last
-            && (!last.thread.is_finished() || last.devices == devices && last.started.elapsed() < CHECK_INTERVAL)
-        {
-            return;
+        let published = fence_paths::failing_on(context, &context.own_name);
+        let mut earlier = std::mem::take(&mut self.0);
+        for (id, (device, interval)) in devices_of_peers(context) {
+            let check = match earlier.remove(&id).map(|check| check.with_result(&id)) {
+                Some(check) if !check.is_due(&device, interval) => check,
+                Some(check) => Check::start(device, check.is_failing),
+                None => Check::start(device, published.contains(&id.as_str())),
+            };
+            self.0.insert(id, check);
         }
-        let published = fence_paths::failing_on(context, &context.own_name).join(" ");
-        let (resource, node) = (context.resource.id.clone(), context.own_name.clone());
-        let (tools, attribute) = (context.tools.clone(), fence_paths::attribute(context));
-        let checked = devices.clone();
-        let thread = std::thread::spawn(move || {
-            let failing = failing(&checked).join(" ");
-            let cluster = Cluster::outside_action(tools.with(Deadline::after(PATIENT)), &resource, &node);
-            if failing != published
-                && let Err(error) = cluster.replace_attribute(&attribute, &failing)
-            {
-                eprintln!("cannot publish which fence devices fail: {error}");
-            }
-        });
-        let started = Instant::now();
-        self.last = Some(Round {
-            devices,
-            started,
-            thread,
-        });
+        let failing = self.0.iter().filter(|(_, check)| check.is_failing);
+        let failing: Vec<&str> = failing.map(|(id, _)| id.as_str()).collect();
+        if failing == published {
+            return Ok(());
+        }
+        let tools = context.tools.with(Deadline::after(PATIENT));
+        let cluster = Cluster::outside_action(tools, &context.resource.id, &context.own_name);
+        cluster.replace_attribute(&fence_paths::attribute(context), &failing.join(" "))
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.0.values().all(|check| check.running.is_none())
     }
 }
 
-fn devices_of_peers(context: &ClusterContext) -> Devices {
+impl Check {
+    /// A known failure gets no second attempt, because failed logins may lock the account.
+    fn start(device: FenceDevice, is_failing: bool) -> Check {
+        let checked = device.clone();
+        let thread = std::thread::spawn(move || {
+            let result = checked.monitor();
+            if result.is_ok() || is_failing {
+                return result;
+            }
+            Deadline::after(RETRY_DELAY).pause(RETRY_DELAY);
+            checked.monitor()
+        });
+        Check {
+            device,
+            started: Instant::now(),
+            running: Some(thread),
+            is_failing,
+        }
+    }
+
+    fn with_result(mut self, id: &str) -> Check {
+        if let Some(Ok(result)) = self
+            .running
+            .take_if(|thread| thread.is_finished())
+            .map(JoinHandle::join)
+        {
+            self.is_failing = result.is_err();
+            if let Err(error) = result {
+                eprintln!(
+                    "fence device {id} does not work from this node: {}",
+                    output::printable(&error.to_string())
+                );
+            }
+        }
+        self
+    }
+
+    fn is_due(&self, device: &FenceDevice, interval: Duration) -> bool {
+        self.running.is_none() && (self.device != *device || self.started.elapsed() >= interval)
+    }
+}
+
+/// By resource ID, each with the interval of its check.
+fn devices_of_peers(context: &ClusterContext) -> BTreeMap<String, (FenceDevice, Duration)> {
     let cib = &context.configuration;
-    let mut devices = Devices::new();
+    let mut devices = BTreeMap::new();
     for peer in cib.nodes().iter().filter(|node| **node != context.own_name) {
         for resource in fence_paths::devices_for(cib, peer) {
-            let device = FenceDevice::of(&resource);
+            let (device, interval) = (FenceDevice::of(&resource), interval(&resource));
             if device.is_callable() && cib.nodes_for(&resource.id).contains(&context.own_name) {
-                devices.insert(resource.id, device);
+                devices.insert(resource.id, (device, interval));
             }
         }
     }
     devices
 }
 
-fn failing(devices: &Devices) -> Vec<&str> {
-    let results = at_once(&Vec::from_iter(devices.values()), |device| monitor_with_retry(device));
-    let mut failing = Vec::new();
-    for (id, result) in devices.keys().zip(results) {
-        if let Err(error) = result {
-            eprintln!(
-                "fence device {id} does not work from this node: {}",
-                output::printable(&error.to_string())
-            );
-            failing.push(id.as_str());
-        }
-    }
-    failing
-}
-
-fn monitor_with_retry(device: &FenceDevice) -> Result<()> {
-    if device.monitor().is_ok() {
-        return Ok(());
-    }
-    Deadline::after(RETRY_DELAY).pause(RETRY_DELAY);
-    device.monitor()
+/// An administrator gives a fragile device a long monitor interval.
+fn interval(device: &Resource) -> Duration {
+    let intervals = device
+        .operations
+        .iter()
+        .filter_map(|it| parse_time(it.get("interval")?));
+    intervals.fold(MIN_INTERVAL, Duration::max)
 }

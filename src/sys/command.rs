@@ -33,6 +33,7 @@ pub(crate) struct Command {
     program: String,
     arguments: Vec<String>,
     variables: Vec<(&'static str, String)>,
+    inherits_environment: bool,
     /// The ids of the user and the group, in place of our own.
     account: Option<(u32, u32)>,
 }
@@ -51,12 +52,19 @@ impl Command {
             program: program.into(),
             arguments: Vec::new(),
             variables: Vec::new(),
+            inherits_environment: false,
             account: None,
         }
     }
 
     pub(crate) fn args<I: IntoIterator<Item = S>, S: Into<String>>(mut self, arguments: I) -> Command {
         self.arguments.extend(arguments.into_iter().map(Into::into));
+        self
+    }
+
+    /// Passes this program's environment on, instead of an empty one.
+    pub(crate) fn with_own_environment(mut self) -> Command {
+        self.inherits_environment = true;
         self
     }
 
@@ -182,9 +190,11 @@ impl Command {
         if let Some((uid, gid)) = self.account {
             command.uid(uid).gid(gid);
         }
+        if !self.inherits_environment {
+            command.env_clear();
+        }
         command
             .args(&self.arguments)
-            .env_clear()
             .env("PATH", SAFE_PATH)
             .env("LC_ALL", "C")
             .envs(self.variables.iter().map(|(name, value)| (name, value)));

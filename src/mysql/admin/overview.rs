@@ -186,7 +186,8 @@ impl Overview {
 
     /// Whether this primary commits without waiting for a replica.
     pub(crate) fn is_asynchronous(&self, primary: &Member) -> bool {
-        let has_fallen_back = self.epoch.as_ref().is_some_and(|epoch| epoch.required == 0);
+        let has_fallen_back =
+            self.config.policy.semi_sync && self.epoch.as_ref().is_some_and(|epoch| epoch.required == 0);
         has_fallen_back
             && primary
                 .server

@@ -15,8 +15,8 @@ const BEGIN: Step = Steps(&[
 const FALLS_BACK: Step = Steps(&[
     Expect(Prints(
         Primary,
-        "crm_attribute --name baton-db-epoch --query --quiet",
-        &[both("\"required\":0")],
+        "baton status",
+        &[both("has fallen back to asynchronous replication")],
     )),
     Expect(PrimaryOn(Primary)),
 ]);
