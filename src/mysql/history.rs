@@ -109,6 +109,13 @@ impl Promotion {
         promotion
     }
 
+    /// For a promotion that turns out to lack commits of `node`.
+    pub(crate) fn retract_proof(&mut self, node: &str) {
+        self.proven = false;
+        self.cause += &format!(", without the commits of {node}");
+        self.phases.retain(|(_, phase)| phase != Phase::Proven.stored());
+    }
+
     /// From when writes stopped until clients reached the new primary; none if the log did not show the beginning.
     pub(crate) fn downtime(&self) -> Option<Duration> {
         let ((_, first), (millis, _)) = (self.phases.first()?, self.phases.last()?);

@@ -188,6 +188,9 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
             best_effort("outrank the CIBs of absent nodes", host.outrank_absent_cibs());
             host.run_due_hook();
         }
+        if role == Some(Role::Replica) {
+            best_effort("correct the history", host.retract_proof_of_other_branch());
+        }
         if let Some(role) = role {
             best_effort("publish this node's notices", host.update_notices(role));
         }

@@ -105,7 +105,7 @@ impl Scenario {
             // It adds rows outside the binary log, and the workload has a size parameter instead.
             "pair-rebuild-of-2-gb" => false,
             // These give up commits on purpose, so their clients pause during all faults.
-            "pair-boots-alone" | "pair-other-branch-has-newer-cib" => false,
+            "pair-boots-alone" | "pair-other-branch-has-newer-cib" | "pair-survivor-was-given-up" => false,
             // Backups cannot archive the workload's large row.
             name => backup::SCENARIOS.iter().all(|scenario| scenario.name != name),
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Host;
 use crate::cluster::store::unreadable_option;
 use crate::cluster::totem::Totem;
+use crate::code::Code;
 use crate::error::Result;
 use crate::mysql::history::{Promotion, with};
 use crate::mysql::node::{ClusterState, Store};
@@ -18,6 +19,8 @@ const SETTLED: Duration = Duration::from_secs(5);
 const TAIL: u64 = 1 << 20;
 /// A monitor that fails sooner has found a crash, whose failover must not wait for another attribute.
 const LONG_WAIT: Duration = Duration::from_secs(1);
+/// How often a diverged node checks the history.
+const RETRACTION_INTERVAL: Duration = Duration::from_secs(10);
 /// The mark with the last epoch whose promotion succeeded here.
 const PROMOTED: &str = "promoted";
 
@@ -89,6 +92,30 @@ impl Host<'_> {
             Some(epoch) if fenced.contains(&epoch.node) => self.add_to_history(&epoch, None),
             Some(_) | None => Ok(()),
         }
+    }
+
+    /// Called by each monitor of a replica. A survivor that resumes alone cannot know that this node has served by consent
+    /// meanwhile, so its promotion is in the history as proven.
+    pub(crate) fn retract_proof_of_other_branch(&self) -> Result<()> {
+        let has_diverged = self
+            .condition
+            .borrow()
+            .as_ref()
+            .is_some_and(|it| it.code == Code::Diverged);
+        if !has_diverged || !self.is_due("retraction", RETRACTION_INTERVAL)? {
+            return Ok(());
+        }
+        let record = self.record()?;
+        let branch = record.other_branch(self.epoch()?.as_ref());
+        let Some(own) = record.epoch.filter(|own| branch == Some(own.id())) else {
+            return Ok(());
+        };
+        let mut history = self.history()?;
+        match history.iter_mut().find(|promotion| promotion.at > own.opened_at) {
+            Some(next) if next.proven => next.retract_proof(self.own_name()),
+            Some(_) | None => return Ok(()),
+        }
+        self.store_history(&history)
     }
 
     fn note_own(&self, epoch: &Epoch) -> Result<()> {
