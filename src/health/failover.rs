@@ -318,7 +318,11 @@ pub(super) fn restore_quorum(context: &ClusterContext, lone_boot: LoneBoot) -> S
         ([away], Some(votes)) if votes.expected == 2 => {
             let mut sentences = vec![help];
             sentences.extend(lone_boot.describe(&context.own_name, away));
-            sentences.push(format!("If it is permanently lost: baton confirm-off {away}"));
+            let when = match lone_boot {
+                LoneBoot::Proven => "If no fence device reports that, and you have verified it",
+                _ => "If it is permanently lost",
+            };
+            sentences.push(format!("{when}: baton confirm-off {away}"));
             sentences.join(" ")
         }
         _ => help,

@@ -132,8 +132,8 @@ impl Problem {
 pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Service, Option<&str>)) -> Vec<Problem> {
     let mut found = Vec::new();
     match &context.cluster {
-        // Without quorum nothing else matters, and the headline says so.
-        Ok(status) if !status.quorum => {}
+        // The headline names the missing quorum. Maintenance mode also keeps a survivor from continuing alone.
+        Ok(status) if !status.quorum => found.extend(maintenance(status)),
         Ok(status) => {
             found.extend(maintenance(status));
             found.extend(status.nodes.iter().filter_map(|node| absent(context, status, node)));
