@@ -106,10 +106,12 @@ impl Candidacy {
         branches.find(|branch| self.compared().all(|(node, _)| *node != branch.primary))
     }
 
-    /// None for a branch whose loss was accepted: that consent has advanced the epoch number past it.
+    /// None for a branch that was given up: by a consent, which has advanced the epoch number past it, or by a serving primary.
     fn other_branch_of(&self, node: &str) -> Option<&EpochId> {
         let branch = self.report_of(node)?.other_branch.as_ref()?;
-        (branch.number >= self.epoch.as_ref()?.last_unproven()).then_some(branch)
+        let epoch = self.epoch.as_ref()?;
+        let is_given_up = branch.number < epoch.last_unproven() || branch.number <= epoch.last_of_other_branch;
+        (!is_given_up).then_some(branch)
     }
 
     /// A new generation starts where the candidate's GTIDs do not describe its data: a node with the same GTIDs may have

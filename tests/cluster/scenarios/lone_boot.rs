@@ -99,9 +99,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     Scenario {
         name: "pair-other-branch-has-newer-cib",
-        story: "both nodes have served alone, and Pacemaker adopts the CIB of the one that returns: the other keeps serving",
+        story: "both nodes have served alone, and Pacemaker adopts the CIB of the one that returns: the other remains the primary",
         runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
-        bound: 5,
+        bound: 15,
         script: &[
             BRANCH,
             CIB_OUTRANKS_PEER,

@@ -283,7 +283,7 @@ fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, p
         version: 1,
         generation: candidacy.next_generation(&record),
         ancestry: ended.map(Epoch::ancestry_of_child),
-        last_of_other_branch: 0,
+        last_of_other_branch: ended.map_or(0, |epoch| epoch.last_of_other_branch),
     })
 }
 
