@@ -5,7 +5,7 @@ use lab::family::{Words, both};
 use super::{MARIADB, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{CaughtUp, Prints};
 use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Shell, Sql};
-use crate::script::Who::{Primary, Replica};
+use crate::script::Who::{Primary, Replica, Sibling};
 
 /// A composite key over three chunks, a binary key, no key at all, and a row that keeps returning to an earlier value.
 const TABLES: Words = both(
@@ -44,7 +44,9 @@ const DAMAGE: Words = unlogged!(
     DELETE FROM shop.devices; INSERT INTO shop.digits VALUES (7); CREATE TABLE shop.extra (id INT)"
 );
 
-pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
+pub(super) const SCENARIOS: &[Scenario] = &[ROWS_COMPARED, DIFFERING_DONOR];
+
+const ROWS_COMPARED: Scenario = Scenario {
     name: "rows-compared",
     story: "baton verify finds equal rows under load, and then the changes that a replica has made without a binary log",
     runs: &[test(MARIADB, 2), test(MYSQL_9, 2), release(MYSQL_9, 3)],
@@ -105,4 +107,37 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
         Shell(Primary, both("systemctl disable --now baton-verify.timer")),
         Expect(Prints(Replica, "baton status", &[both("exit status 0")])),
     ],
-}];
+};
+
+const DIFFERING_DONOR: Scenario = Scenario {
+    name: "rows-differ-on-donor",
+    story: "a rebuild prefers a replica as its donor, but not one whose rows are known to differ",
+    runs: &[test(MARIADB, 3), release(MYSQL_9, 3)],
+    bound: 5,
+    script: &[
+        Sql(
+            Primary,
+            both("CREATE DATABASE shop; CREATE TABLE shop.flag (id INT PRIMARY KEY)"),
+        ),
+        Expect(CaughtUp(Replica)),
+        Expect(Prints(
+            Sibling,
+            "baton rebuild {sibling}",
+            &[both("with a copy from {replica}")],
+        )),
+        Sql(Replica, unlogged!("INSERT INTO shop.flag VALUES (1)")),
+        Expect(Prints(
+            Primary,
+            "baton verify shop",
+            &[both("1 row differs between {primary} and {replica}")],
+        )),
+        Expect(Prints(
+            Sibling,
+            "baton rebuild {sibling}",
+            &[both("with a copy from {primary}")],
+        )),
+        Sql(Replica, unlogged!("DELETE FROM shop.flag")),
+        Baton(Primary, "verify shop"),
+        Sql(Primary, both("DROP DATABASE shop")),
+    ],
+};
