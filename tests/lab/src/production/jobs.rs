@@ -73,13 +73,14 @@ pub(super) const SCHEMA_CHANGES: &[Job] = &[
         ALTER TABLE complaints ADD COLUMN priority INT DEFAULT {n};
         CREATE INDEX by_priority ON complaints (priority)",
     ),
+    // Plain names: after rolling back such a statement, MySQL cannot open a table whose file name is encoded (bug 120561).
     job(
         "table swap",
-        "DROP TABLE IF EXISTS `report new`, `report old`;
+        "DROP TABLE IF EXISTS report_new, report_old;
         CREATE TABLE IF NOT EXISTS report (id INT);
-        CREATE TABLE `report new` (PRIMARY KEY (id)) SELECT id, net FROM orders WHERE id >= {n} ORDER BY id LIMIT 100;
-        RENAME TABLE report TO `report old`, `report new` TO report;
-        TRUNCATE `report old`;
+        CREATE TABLE report_new (PRIMARY KEY (id)) SELECT id, net FROM orders WHERE id >= {n} ORDER BY id LIMIT 100;
+        RENAME TABLE report TO report_old, report_new TO report;
+        TRUNCATE report_old;
         CREATE OR REPLACE VIEW large_orders AS SELECT id FROM report WHERE net > {n} % 1000",
     ),
     job(
