@@ -11,6 +11,7 @@ use crate::cluster::fencing::{self, CONNECTIVITY_BACKEND};
 use crate::error::{Error, Result};
 use crate::fence::options::{Action, Options};
 use crate::fence::power::{FenceDevice, Listed, State, Status};
+use crate::mysql::stored;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, ping};
 
@@ -18,7 +19,8 @@ pub(super) const BACKEND: Backend = Backend {
     names: &[CONNECTIVITY_BACKEND],
     about: "no fence device, but a first fencing level for two nodes. It pings the address in ip, such as the gateway, \
         and then fails, so that Pacemaker uses the next level. If there is no reply, it first waits for twice the \
-        priority-fencing-delay plus 5 s, so that a peer which still has its network fences first. Set \
+        priority-fencing-delay plus 5 s, so that a peer which still has its network fences first. A primary \
+        that has fallen back to asynchronous replication never waits, and its peer always does. Set \
         pcmk_host_check=status.",
     options: &[],
     open,
@@ -39,9 +41,8 @@ fn open(options: &Options, _: Deadline) -> Result<Box<dyn FenceDevice>> {
 }
 
 /// The peer waits for the priority delay, and its device takes less than that again.
-fn head_start() -> Duration {
-    let cib = Configuration::on_disk().ok();
-    2 * cib.and_then(|cib| fencing::priority_delay(&cib)).unwrap_or_default() + MARGIN
+fn head_start(cib: Option<&Configuration>) -> Duration {
+    2 * cib.and_then(fencing::priority_delay).unwrap_or_default() + MARGIN
 }
 
 impl Reference {
@@ -72,16 +73,17 @@ impl FenceDevice for Reference {
     /// Does not ping again while it waits: the peer may have begun to fence this node by then.
     fn switch(&mut self, plug: &str, _: State, _: Deadline) -> Result<()> {
         let ip = self.address()?;
-        let finding = if ping::answers(ip)? {
-            format!("{ip} answers ping")
-        } else {
-            let wait = head_start();
-            Deadline::after(wait).pause(wait);
-            format!(
-                "{ip} does not answer ping, so this node has waited {} s",
-                wait.as_secs()
-            )
+        let cib = Configuration::on_disk().ok();
+        let (must_wait, mut finding) = match cib.as_ref().and_then(stored::irreplaceable_primary) {
+            Some(primary) => (primary == plug, format!("only {primary} has every commit")),
+            None if ping::answers(ip)? => (false, format!("{ip} answers ping")),
+            None => (true, format!("{ip} does not answer ping")),
         };
+        if must_wait {
+            let wait = head_start(cib.as_ref());
+            Deadline::after(wait).pause(wait);
+            finding += &format!(", so this node has waited {} s", wait.as_secs());
+        }
         Err(Error::State(format!(
             "connectivity check: {finding}; leaving {plug} to the next fencing level"
         )))
