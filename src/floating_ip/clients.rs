@@ -25,6 +25,9 @@ const LIMIT: Duration = Duration::from_secs(2);
 const TICKLE_ROUNDS: u8 = 3;
 /// A node that has restarted has lost its attribute.
 const REPEAT: Duration = Duration::from_secs(10);
+/// Pacemaker logs each new list, so a long one changes less often: after a second for each so many connections, up to a limit.
+const CONNECTIONS_PER_SECOND: u64 = 50;
+const MAX_CHANGE_INTERVAL: Duration = Duration::from_secs(60);
 /// What Pacemaker is known to deliver: about 9,000 connections.
 const LONGEST_LIST: usize = 60_000;
 
@@ -38,6 +41,8 @@ struct Memory {
     published: BTreeSet<Client>,
     /// As this node's uptime.
     published_at: Duration,
+    #[serde(default)]
+    changed_at: Duration,
 }
 
 impl Memory {
@@ -45,7 +50,8 @@ impl Memory {
     /// list, so neither a short connection nor a closed one is a reason.
     fn to_publish(&self, open: &BTreeSet<Client>, now: Duration) -> Option<BTreeSet<Client>> {
         let lasting: BTreeSet<Client> = open.intersection(&self.seen).copied().collect();
-        if !lasting.is_subset(&self.published) {
+        let interval = Duration::from_secs(self.published.len() as u64 / CONNECTIONS_PER_SECOND);
+        if !lasting.is_subset(&self.published) && now >= self.changed_at + interval.min(MAX_CHANGE_INTERVAL) {
             return Some(lasting);
         }
         let is_due = !lasting.is_empty() && now >= self.published_at + REPEAT;
@@ -89,6 +95,9 @@ fn exchange(cluster: &Cluster, attribute: &str, ip: IpAddr) -> Result<()> {
     if let Some(clients) = memory.to_publish(&open, now) {
         result = cluster.set_private_of_others(attribute, &encode(&clients));
         if result.is_ok() {
+            if clients != memory.published {
+                memory.changed_at = now;
+            }
             (memory.published, memory.published_at) = (clients, now);
         }
     }
@@ -154,6 +163,19 @@ mod tests {
         let many = at("192.0.2.7", 30000..60000);
         let kept = decode(&encode(&many));
         assert!(kept.len() > 9000 && kept.len() < many.len() && kept.is_subset(&many));
+    }
+
+    #[test]
+    fn the_list_of_a_large_pool_changes_once_a_minute() {
+        let memory = Memory {
+            seen: at("192.0.2.7", 2..5002),
+            published: at("192.0.2.7", 1..5001),
+            ..Memory::default()
+        };
+        let after = |seconds| memory.to_publish(&memory.seen, Duration::from_secs(seconds));
+        assert_eq!(after(2), None);
+        assert_eq!(after(59).as_ref(), Some(&memory.published));
+        assert_eq!(after(60).as_ref(), Some(&memory.seen));
     }
 
     #[test]
