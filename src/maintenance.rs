@@ -15,6 +15,7 @@ use crate::mysql::heals_itself;
 use crate::operations::backup;
 use crate::operations::heal::Healer;
 use crate::output;
+use crate::platform::firewall;
 use crate::services::fence_check::FenceCheck;
 use crate::services::{absent_peer, fallback};
 use crate::sys::deadline::Deadline;
@@ -34,6 +35,7 @@ pub(crate) fn run() -> Result<Health> {
             resources = context::database_names(PATIENT);
             discovery = Deadline::after(DISCOVERY);
         }
+        restore_firewall();
         let news = || Vec::from_iter(resources.iter().map(|resource| last_published(resource)));
         let (before, next) = (news(), Deadline::after(INTERVAL));
         let mut is_idle = !resources.is_empty();
@@ -45,6 +47,15 @@ pub(crate) fn run() -> Result<Health> {
         Deadline::after(SHORT_INTERVAL).pause(SHORT_INTERVAL);
         while is_idle && !next.expired() && news() == before {
             next.pause(SHORT_INTERVAL);
+        }
+    }
+}
+
+fn restore_firewall() {
+    if firewall::was_flushed() {
+        match firewall::reload() {
+            Ok(()) => eprintln!("loaded {} again, because its table was deleted", firewall::RULES),
+            Err(error) => eprintln!("the database port is open to all: {error}"),
         }
     }
 }

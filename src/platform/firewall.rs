@@ -10,6 +10,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use super::host_firewall::network as parse_network;
+use super::systemd;
 use crate::error::Result;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
@@ -74,12 +75,18 @@ pub(crate) fn clients(rules: &str) -> Vec<Clients> {
     rules.lines().filter_map(clients).collect()
 }
 
+fn nft(arguments: &[&str]) -> Result<()> {
+    let command = Command::new("nft").args(arguments.iter().copied());
+    command.output(Deadline::after(Duration::from_secs(60))).map(drop)
+}
+
+/// Whether the table was deleted without stopping its unit, as by `nft flush ruleset`.
+pub(crate) fn was_flushed() -> bool {
+    Path::new(RULES).exists() && nft(&["list table inet baton"]).is_err() && systemd::is_active(UNIT)
+}
+
 /// Loads [`RULES`] into the kernel, or deletes the table if that file is gone.
 pub(crate) fn reload() -> Result<()> {
-    let nft = |argument: &[&str]| {
-        let command = Command::new("nft").args(argument.iter().copied());
-        command.output(Deadline::after(Duration::from_secs(60))).map(drop)
-    };
     if Path::new(RULES).exists() {
         return nft(&["--file", RULES]);
     }

@@ -65,6 +65,8 @@ impl fmt::Display for Port {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Verdict {
     Allowed,
+    /// `ufw limit` rejects the sixth connection from one address within 30 s.
+    Limited,
     /// No rule allows it.
     Closed,
     /// By a rule.
@@ -182,7 +184,7 @@ impl HostFirewall {
         let mut sources = Vec::new();
         for (of_zone, zone) in zones.chain([(everyone.to_vec(), &self.rest)]) {
             for rule in &zone.rules {
-                if rule.verdict == Verdict::Allowed && rule.ports.is_some() && rule.covers(port) {
+                if rule.verdict <= Verdict::Limited && rule.ports.is_some() && rule.covers(port) {
                     sources.extend(of_zone.iter().filter_map(|source| common(*source, rule.from)));
                 }
             }

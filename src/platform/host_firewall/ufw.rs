@@ -48,7 +48,8 @@ fn rules_of(tuple: &str, interface: &str) -> Vec<Rule> {
     };
     let verdict = match action.split('_').next() {
         _ if direction != "in" && direction.strip_prefix("in_") != Some(interface) => return Vec::new(),
-        Some("allow" | "limit") => Verdict::Allowed,
+        Some("allow") => Verdict::Allowed,
+        Some("limit") => Verdict::Limited,
         Some("deny" | "reject") => Verdict::Denied,
         _ => return Vec::new(),
     };

@@ -100,7 +100,7 @@ impl Layout<'_> {
                 Some(firewall.tool.list_command().to_owned()),
             ));
         }
-        if verdict == Verdict::Allowed || self.requested_clients().contains(&client) {
+        if verdict <= Verdict::Limited || self.requested_clients().contains(&client) {
             return None;
         }
         let mut problem = format!("{tool} does not admit {source} to {port}, {consequence}.");
@@ -110,6 +110,24 @@ impl Layout<'_> {
         let openings = firewall.openings(client, to, port);
         let fix = Vec::from_iter(openings.iter().map(|it| it.shell_command(Edit::Add))).join(" && ");
         Some(Problem::on(node, problem + " To admit this one there:", Some(fix)))
+    }
+
+    /// The agents connect to each other's servers more often than `ufw limit` admits.
+    fn rate_limit(&self, node: &str, firewall: &HostFirewall) -> Option<Problem> {
+        let (to, port) = (
+            self.members.iter().find(|it| it.name == node)?.address,
+            self.server.port,
+        );
+        let mut fixes = Vec::new();
+        for Member { address, .. } in self.members.iter().filter(|it| it.name != node) {
+            if firewall.verdict(IpNet::from(*address), to, Port::Tcp(port)) == Verdict::Limited {
+                fixes.push(format!("ufw prepend allow from {address} to any port {port} proto tcp"));
+            }
+        }
+        let text = format!(
+            "ufw limits the rate of connections to TCP {port}, which would lock out the other nodes. Exempt them:"
+        );
+        (!fixes.is_empty()).then(|| Problem::on(node, text, Some(fixes.join(" && "))))
     }
 
     /// The firewalls of the database nodes that are new to the cluster.
@@ -123,6 +141,14 @@ impl Layout<'_> {
         let (clients, mut problems) = (self.known_clients(), Vec::new());
         for (NodeFacts { node, .. }, firewall) in self.new_firewalls() {
             problems.extend(clients.iter().filter_map(|it| self.lockout(node, firewall, *it)));
+        }
+        for facts in self.nodes.iter().filter(|it| !self.spec.is_witness(&it.node)) {
+            problems.extend(
+                facts
+                    .host_firewall
+                    .as_ref()
+                    .and_then(|it| self.rate_limit(&facts.node, it)),
+            );
         }
         problems
     }
