@@ -13,11 +13,29 @@ const SOURCE_AWAY: [u32; 17] = [
 /// MariaDB's 1964 hides the error of another worker, which may be one of these.
 const PASSING: [u32; 10] = [1021, 1037, 1041, 1114, 1205, 1206, 1213, 1317, 1927, 1964];
 
+/// How a source says that transactions were purged from its binary log, were never in it, or are unreadable there.
+const MISSING_BINLOG: [&str; 10] = [
+    "purged",
+    "missing the gtid",
+    "not in the master's binlog",
+    "could not find first log",
+    "could not find next log",
+    "could not open log file",
+    "error reading header of binary log",
+    "bad magic number",
+    "bogus data in log event",
+    "did not pass crc check",
+];
+
+/// MariaDB's and MySQL's error of an applier that cannot read the relay log.
+const RELAY_LOG_UNREADABLE: [u32; 2] = [1594, 13121];
+
 impl ThreadError {
-    /// Whether the source has purged transactions that this receiver needs.
+    /// Whether the source's binary log cannot supply what this receiver needs.
     pub(crate) fn is_missing_binlog(&self) -> bool {
+        let text = self.text.to_lowercase();
         // MySQL wraps the source's error 1236 in 13114.
-        [1236, 13114].contains(&self.code) && self.text.contains("purged")
+        [1236, 13114].contains(&self.code) && MISSING_BINLOG.iter().any(|words| text.contains(words))
     }
 
     pub(crate) fn may_pass(&self) -> bool {
@@ -49,6 +67,22 @@ impl Link {
 }
 
 impl Server {
+    /// Whether fetching from the source again, into a new relay log, may get replication past its error.
+    pub(crate) fn should_reconnect(&self) -> bool {
+        let Some(link) = self.link.as_ref().filter(|_| self.full_disk().is_none()) else {
+            return false;
+        };
+        match link.problem() {
+            Some(Reason::ApplierFailed(error)) => RELAY_LOG_UNREADABLE.contains(&error.code),
+            // Reconnecting would roll back the applier's work, or start one that was stopped on purpose.
+            Some(Reason::ReceiverFailed(error)) => {
+                let is_idle = link.applier == Thread::Running && self.gtids.pending().is_empty();
+                link.receiver == Thread::Stopped && is_idle && !error.is_missing_binlog()
+            }
+            _ => false,
+        }
+    }
+
     /// Whether the applier is stopped, though nobody has to mend anything, and nothing that it has not executed is lost when it is
     /// started: with both threads stopped, MariaDB would delete the relay log.
     pub(crate) fn may_resume_applier(&self) -> bool {

@@ -10,6 +10,8 @@ use crate::mysql::state::{Epoch, Record, Role, Seen, Server, Thread};
 
 /// How often a working replica reads the epoch.
 const COMPARE: Duration = Duration::from_secs(4);
+/// The pause between two attempts to restart replication that has stopped with an error.
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A replica that follows no node, lost its source, is quarantined, or waits for the next primary.
 pub(crate) fn needs_primary(server: &Server, record: &Record) -> bool {
@@ -40,11 +42,16 @@ pub(crate) fn is_orphaned(resource: &Resource<'_>, server: &Server, record: &Rec
 
 /// A replica whose source is no primary any more, and may send all the same. It heard nothing of the promotion, for example in
 /// maintenance. Or one of an older generation. Looks at once where the source refuses it, and else now and then.
+/// Also true when it is time to retry replication after an error.
 pub(crate) fn is_left_behind(resource: &Resource<'_>, server: &Server, record: &Record) -> bool {
     let Some(link) = server.link.as_ref().filter(|_| record.role == Role::Replica) else {
         return false;
     };
-    let is_refused = link.receiver == Thread::Stopped && link.receiver_error.is_some();
+    let should_reconnect = server.should_reconnect();
+    if should_reconnect && resource.store.is_time_to_compare(RECONNECT_INTERVAL).unwrap_or(false) {
+        return true;
+    }
+    let is_refused = should_reconnect || link.receiver == Thread::Stopped && link.receiver_error.is_some();
     if !is_refused && !resource.store.is_time_to_compare(COMPARE).unwrap_or(false) {
         return false;
     }
@@ -84,5 +91,5 @@ fn reconnects(resource: &Resource<'_>, server: &Server, record: &Record, primary
     let link = server.link.as_ref();
     let tries = link.is_some_and(|link| link.receiver != Thread::Stopped && link.rejection().is_none());
     let is_same = resource.source_of(server).as_deref() == Some(primary);
-    tries && is_same && server.is_attached() && !record.quarantined
+    tries && is_same && !server.should_reconnect() && server.is_attached() && !record.quarantined
 }
