@@ -14,7 +14,7 @@ use crate::sys::clock;
 pub(crate) enum Service {
     /// The primary accepts writes.
     Available,
-    /// The primary is writable, but commits wait for a lock or for a semi-sync replica.
+    /// The primary is writable, but commits wait for a lock, for disk space or for a semi-sync replica.
     CommitsBlocked,
     /// The primary is writable, and has none of its virtual IPs.
     NoVirtualIp,
@@ -92,7 +92,7 @@ fn writable(overview: &Overview) -> Vec<&str> {
 
 fn serving(context: &ClusterContext, overview: &Overview, primary: &Member) -> Service {
     let has_addresses = context.cluster.is_ok() && !context.addresses().is_empty();
-    if primary.has(Code::WritesLocked) || overview.waits_for_replicas(primary) {
+    if primary.has(Code::WritesLocked) || primary.has(Code::DiskFull) || overview.waits_for_replicas(primary) {
         Service::CommitsBlocked
     } else if has_addresses && virtual_ips(context, &primary.node).is_empty() {
         Service::NoVirtualIp

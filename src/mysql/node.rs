@@ -78,6 +78,8 @@ pub(crate) trait ClusterState {
     fn running(&self) -> Result<Option<Running>>;
     /// Whether this node reaches the clients' network, as of its last monitor.
     fn connectivity(&self) -> Connectivity;
+    /// The nodes whose last monitor found hardly any free disk space.
+    fn nodes_short_of_space(&self) -> Result<BTreeSet<String>>;
 
     /// The last epoch; none when nobody was promoted yet, and without a cluster.
     fn epoch(&self) -> Result<Option<Epoch>>;

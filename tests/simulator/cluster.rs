@@ -164,6 +164,10 @@ impl ClusterState for FakeNode {
         self.own("set readable", |_, _| Ok(()))
     }
 
+    fn nodes_short_of_space(&self) -> Result<std::collections::BTreeSet<String>> {
+        Ok([].into())
+    }
+
     fn connectivity(&self) -> Connectivity {
         Connectivity::Stable
     }

@@ -98,6 +98,8 @@ pub(crate) struct View<'a> {
     pub(crate) prospect: Prospect,
     /// The applier has waited for a lock for long.
     pub(crate) blocked: Option<Reason>,
+    /// A replica could take over from this primary, whose disk is full.
+    pub(crate) has_successor_with_space: bool,
     /// What somebody believes to be set and is not: nothing else would ever say it.
     pub(crate) mistake: Option<&'a str>,
     pub(crate) connectivity: Connectivity,
@@ -162,7 +164,7 @@ fn writable(server: &Server, view: &View<'_>) -> Verdict {
                 Verdict::failed(OcfCode::FailedPromoted, Reason::HasSuccessor { node, epoch })
             }
             (None, Disk::Stuck(how)) => Verdict::failed(OcfCode::ErrGeneric, Reason::DiskStuck(how.clone())),
-            // If the other nodes have no room either, this one remains the best.
+            (None, Disk::Full(_)) if !view.has_successor_with_space => Verdict::primary(server.full_disk()),
             (None, Disk::Full(_)) => Verdict {
                 score: Score::Set(score::PRIMARY_FULL),
                 ..Verdict::primary(server.full_disk())

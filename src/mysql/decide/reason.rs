@@ -31,7 +31,9 @@ pub(crate) enum Reason {
     ReadOnlyPrimary,
     #[error("the server responds, but cannot write to its disk: {0}")]
     DiskStuck(String),
-    #[error("the disk is full: {0}; free up space, for example with PURGE BINARY LOGS")]
+    #[error(
+        "the disk is full: {0}; enlarge the file system, or delete files other than the server's. PURGE BINARY LOGS works only once there is some space"
+    )]
     DiskFull(String),
     #[error("a hung disk will not be detected (write_timeout), because the agent is not allowed to write: {0}")]
     DiskUntested(String),

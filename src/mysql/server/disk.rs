@@ -8,15 +8,18 @@ use super::reserve::{self, Session};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::dialect;
-use crate::mysql::state::{Disk, DiskUsage, Server};
+use crate::mysql::state::{Disk, DiskUsage};
 use crate::ocf::log;
 use crate::sys::files;
 
 /// A file system with less free space is full: commits wait until somebody makes room.
 const LEAST_FREE: u64 = 16 << 20;
 
+/// A replica with less free space would be full moments after its promotion.
+const LEAST_FREE_FOR_HANDOVER: u64 = 4 * LEAST_FREE;
+
 /// From this usage on, `baton status` and the alerts warn.
-const NEARLY_FULL_PERCENT: u64 = 90;
+pub(crate) const NEARLY_FULL_PERCENT: u64 = 90;
 
 /// Without room there, the agent and Pacemaker cannot record what a failover depends on.
 const CLUSTER_DIRECTORIES: [&str; 3] = ["/var/lib/baton", "/var/lib/pacemaker", "/run"];
@@ -28,12 +31,17 @@ const DISK_ERRORS: [u16; 5] = [1021, 1026, 1030, 1114, 1874];
 const LOCK_WAIT_TIMEOUT: u16 = 1205;
 
 /// Checks the free space for the data and for the binary logs. Writes nothing.
-pub(crate) fn room(config: &Config, server: &Server) -> Disk {
-    let full = directories(config, &server.binlog_base).find_map(|place| {
+pub(crate) fn room(config: &Config, binlog_base: &str) -> Disk {
+    let full = directories(config, binlog_base).find_map(|place| {
         let free = files::free_space(place).ok()?;
         (free < LEAST_FREE).then(|| format!("{} has {} MiB free", place.display(), free >> 20))
     });
     full.map_or(Disk::Fine, Disk::Full)
+}
+
+pub(crate) fn is_short_of_space(config: &Config, binlog_base: &str) -> bool {
+    directories(config, binlog_base)
+        .any(|place| files::free_space(place).is_ok_and(|free| free < LEAST_FREE_FOR_HANDOVER))
 }
 
 pub(crate) fn nearly_full(config: &Config, binlog_base: &str) -> Option<DiskUsage> {

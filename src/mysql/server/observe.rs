@@ -26,7 +26,7 @@ pub(crate) fn local(config: &Config, limit: Duration) -> Result<Seen> {
 fn answer(config: &Config, process: &Process, limit: Duration) -> Result<Answer> {
     match reserve::database(config, limit).and_then(|mut database| database.observe()) {
         Ok(mut server) => {
-            server.disk = disk::room(config, &server);
+            server.disk = disk::room(config, &server.binlog_base);
             server.outdated = outdated::setting(config, process, server.link.as_ref());
             Ok(Answer::Server(Box::new(server)))
         }

@@ -11,7 +11,7 @@ use crate::mysql::agent::replication::ackers::{self, Checked};
 use crate::mysql::agent::replication::detached::{
     defers_following, find_primary, has_stopped, is_left_behind, is_orphaned, needs_primary,
 };
-use crate::mysql::agent::replication::{acknowledge, survivors};
+use crate::mysql::agent::replication::{acknowledge, handover, survivors};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::monitor::{Prospect, Readable, Score, Verdict, View, report};
 use crate::mysql::decide::reason::Reason;
@@ -88,6 +88,7 @@ fn view<'a>(resource: &'a Resource<'_>, seen: &'a Seen, record: &'a Record) -> V
         not_following: None,
         prospect: Prospect::Unknown,
         blocked: None,
+        has_successor_with_space: false,
         mistake: resource.config.mistake.as_deref(),
         connectivity: resource.cluster.connectivity(),
     }
@@ -122,16 +123,18 @@ fn at_work(resource: &Resource<'_>, record: &Record, seen: Seen) -> Result<Outco
             check_acknowledgements(resource, record, seen)?
         }
     };
-    let mut blocked = None;
+    let (mut blocked, mut has_successor_with_space) = (None, false);
     if let Seen::Running(_, Answer::Server(server)) = &mut seen {
         if server.disk == Disk::Fine {
             server.disk = disk;
         }
         blocked = blocked_applier(resource, server)?;
+        has_successor_with_space = handover::has_successor_with_space(resource, server, record).unwrap_or(false);
     }
     let verdict = report(View {
         epoch: successor.as_ref(),
         blocked,
+        has_successor_with_space,
         ..view(resource, &seen, record)
     });
     Ok(publish(resource, verdict))

@@ -1,7 +1,7 @@
 //! What the nodes tell each other through Pacemaker: options of the cluster's configuration, which survive an outage of all
 //! nodes, and private attributes, which are lost with the node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::Serialize;
@@ -197,6 +197,12 @@ impl ClusterState for Host<'_> {
 
     fn connectivity(&self) -> Connectivity {
         self.checked_connectivity()
+    }
+
+    fn nodes_short_of_space(&self) -> Result<BTreeSet<String>> {
+        let mut notices = self.notices()?;
+        notices.retain(|_, it| it.is_short_of_space);
+        Ok(notices.into_keys().collect())
     }
 
     fn set_score(&self, score: Option<u32>) -> Result<bool> {

@@ -33,7 +33,9 @@ impl Host<'_> {
         if let Liveness::Running(server) = self.liveness()? {
             notices.replaced_binary = outdated::replaced_binary(&server);
         }
-        notices.full_disk = disk::nearly_full(self.config, &self.record()?.binlog_base);
+        let binlog_base = self.record()?.binlog_base;
+        notices.full_disk = disk::nearly_full(self.config, &binlog_base);
+        notices.is_short_of_space = disk::is_short_of_space(self.config, &binlog_base);
         if notices != Notices::default() {
             let text = encode(&notices)?;
             if !self.is_marked(NOTICES, "")? {

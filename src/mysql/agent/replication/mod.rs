@@ -5,5 +5,6 @@ pub(crate) mod acknowledge;
 mod delivery;
 pub(crate) mod detached;
 pub(crate) mod follow;
+pub(crate) mod handover;
 pub(crate) mod source;
 pub(crate) mod survivors;

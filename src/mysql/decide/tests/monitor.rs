@@ -13,6 +13,7 @@ pub(super) fn view<'a>(seen: &'a Seen, record: &'a Record) -> View<'a> {
         not_following: None,
         prospect: Prospect::Unknown,
         blocked: None,
+        has_successor_with_space: true,
         mistake: None,
         connectivity: Connectivity::Stable,
     }
