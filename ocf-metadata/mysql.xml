@@ -314,6 +314,14 @@ sessions, and then kills the server. A duration such as 500ms, 5s or 2min; a pla
 <shortdesc lang="en">Timeout for the primary's write check</shortdesc>
 <content type="string" default="5s"/>
 </parameter>
+<parameter name="rebuild_max_rate" required="0" reloadable="1">
+<longdesc lang="en">
+The highest rate at which a rebuild copies data from its donor, in MiB per second, or 0 for no limit. It must be well above
+the rate at which clients change data.
+</longdesc>
+<shortdesc lang="en">Rate limit of a rebuild, in MiB/s</shortdesc>
+<content type="integer" default="0"/>
+</parameter>
 <parameter name="self_heal" required="0" reloadable="1">
 <longdesc lang="en">
 Whether baton-maintenance.service clears failures that the cluster has recovered from, retries failed starts, and

@@ -30,6 +30,7 @@ pub(crate) enum Code {
     StartFailed,
     StopFailed,
     ServerDown,
+    RepeatedCrashes,
     ServerUnreachable,
     TooManyConnections,
     TlsFailed,
@@ -54,12 +55,14 @@ pub(crate) enum Code {
     ErrantTransactions,
     Diverged,
     DamagedTables,
+    CorruptFiles,
     LostOwnTransactions,
     NoGtidPosition,
     GtidsReset,
     Quarantined,
     Rebuilding,
     SelfHealing,
+    SelfHealingWaits,
     DataDiffers,
     NotCompared,
     // Two primaries.
@@ -134,6 +137,8 @@ pub(crate) enum Code {
     UnsafeTables,
     Tuning,
     NoSelfHealing,
+    NoRoomToRebuild,
+    OtherChannel,
     // From a release that has no code for the problem, or one that this release does not know.
     #[default]
     #[serde(other)]

@@ -10,13 +10,16 @@ use crate::context::{self, PATIENT};
 use crate::context_cache::ContextCache;
 use crate::error::Result;
 use crate::health::Health;
+use crate::mysql::admin::log_watch::LogWatch;
+use crate::mysql::admin::overview::NodeReport;
 use crate::mysql::backup::shared;
 use crate::mysql::heals_itself;
 use crate::operations::backup;
-use crate::operations::heal::Healer;
 use crate::output;
 use crate::platform::firewall;
 use crate::services::fence_check::FenceCheck;
+use crate::services::heal::Healer;
+use crate::services::report::Publisher;
 use crate::services::{absent_peer, fallback};
 use crate::sys::deadline::Deadline;
 
@@ -64,6 +67,8 @@ fn restore_firewall() {
 struct Worker {
     cache: ContextCache,
     healer: Healer,
+    log: LogWatch,
+    publisher: Publisher,
     fence_check: FenceCheck,
     fallback: Option<JoinHandle<()>>,
     /// A thread of its own, because a rebuild takes long.
@@ -95,9 +100,20 @@ impl Worker {
                 .get_or_insert_with(|| std::thread::spawn(move || fallback::run(&resource, &node)));
             absent_peer::step(context)?;
         }
-        if heals_itself(&context.resource) {
-            self.healer.step(context)?;
+        if context.cluster.is_err() {
+            return Ok(());
         }
-        Ok(())
+        let (mut report, node) = (NodeReport::default(), &context.own_name);
+        let mut result = Ok(());
+        if has_server {
+            result = self
+                .log
+                .report(&context.resource, node, context.start_failure(node).is_some())
+                .map(|found| report = found);
+        }
+        if heals_itself(&context.resource) {
+            result = result.and(self.healer.step(context, &mut report, &mut self.publisher));
+        }
+        result.and(self.publisher.publish(context, &report))
     }
 }

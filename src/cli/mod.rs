@@ -29,6 +29,7 @@ use crate::output::{self, ChangeReport, Consent};
 use crate::redact;
 use crate::remote::join;
 use crate::serve;
+use crate::services;
 use crate::setup;
 pub(crate) use generate::main as generate;
 
@@ -219,7 +220,11 @@ enum Command {
     },
     /// Repair this node automatically, and take its backups (baton-maintenance.service)
     #[command(hide = true)]
-    Maintain,
+    Maintain {
+        /// Tell the other nodes that the service has stopped
+        #[arg(long)]
+        stopped: bool,
+    },
     /// Add the nodes to /etc/hosts if they are missing (before Pacemaker starts)
     #[command(hide = true)]
     RestoreHosts,
@@ -346,7 +351,8 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Report(options) => report::run(&context()?, options),
         Command::Alerts { command, json } => alerts::run(context, command.as_ref(), *json),
         Command::Serve(options) => serve::run(options, arguments.resource.as_deref()),
-        Command::Maintain => maintenance::run(),
+        Command::Maintain { stopped: false } => maintenance::run(),
+        Command::Maintain { stopped: true } => services::report::withdraw().map(|()| Health::Fine),
         Command::Observe { resign: false } => observer::run(),
         Command::Observe { resign: true } => Ok(observer::resign()),
         Command::Switchover { node, dry_run, consent } => {

@@ -62,6 +62,8 @@ pub(crate) struct Instance {
     pub(crate) blocked: bool,
     /// It has failed, or its start or stop has not ended yet. Pacemaker lists its node all the same.
     pub(crate) unavailable: bool,
+    /// What Pacemaker is doing to it, such as "promoting". It begins nothing new until that has ended.
+    pub(crate) action: Option<String>,
     /// Its first monitor has not ended yet.
     pub(crate) pending: bool,
     /// More than one where it is active several times.
@@ -207,6 +209,7 @@ fn instance(element: &Element) -> Instance {
         managed: element.text("managed") != "false",
         blocked: element.is_true("blocked"),
         unavailable: element.is_true("failed") || STARTING_OR_STOPPING.contains(&element.text("role")),
+        action: Some(element.text("role").to_lowercase()).filter(|role| role.ends_with("ing")),
         pending: element.get("pending").is_some(),
         nodes: nodes.collect(),
     }

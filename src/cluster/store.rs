@@ -1,4 +1,6 @@
-//! baton's values in cluster options and node attributes, as versioned JSON. An unreadable value is an error, never absent.
+//! baton's values in cluster options, node attributes and files, as versioned JSON. An unreadable value is an error, never absent.
+
+use std::path::Path;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -7,6 +9,7 @@ use super::Cluster;
 use super::configuration::Configuration;
 use crate::error::{Error, Result};
 use crate::format::{self, Defect};
+use crate::sys::files;
 
 impl Configuration {
     /// None if the option is not set.
@@ -33,6 +36,20 @@ impl Cluster {
         let entries: Vec<_> = entries.iter().map(format::versioned).collect();
         self.set_property(name, &ascii_json(&entries)?)
     }
+}
+
+/// None if the file does not exist.
+pub(crate) fn load_file<T: DeserializeOwned>(path: &Path) -> Result<Option<T>> {
+    let value = files::read(path)?.map(format::value).transpose();
+    value.map_err(|defect| Error::Unreadable {
+        place: path.display().to_string(),
+        why: defect.to_string(),
+    })
+}
+
+pub(crate) fn save_file(path: &Path, value: &impl Serialize) -> Result<()> {
+    files::private_directory(path.parent().unwrap_or(path))?;
+    files::replace(path, encode(value)?.as_bytes())
 }
 
 /// An object with its `format` field.

@@ -170,7 +170,7 @@ pub(super) fn problems(context: &ClusterContext, status: &Status, overview: &Ove
         if let Some(condition) = &member.condition {
             found.push(problem(context, overview, member, condition));
         }
-        found.extend(inaccessible(overview, member));
+        found.extend(inaccessible(context, overview, member));
     }
     found
 }

@@ -65,7 +65,9 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
                 // A replica registers for semi-sync in its monitor.
                 let is_monitored = !context.configuration.is_in_maintenance(&context.resource.id, node);
                 let text = if is_monitored && member.replicates() && is_behind && member.notices.full_disk.is_none() {
-                    format!("it is still catching up with {primary}, which needs no action")
+                    format!(
+                        "it is still catching up with {primary}; if that lasts, check its load and the network for packet loss"
+                    )
                 } else {
                     format!("only {primary} is known to have every commit")
                 };
@@ -312,7 +314,10 @@ pub(super) fn describe(
 pub(super) fn restore_quorum(context: &ClusterContext, lone_boot: LoneBoot) -> String {
     let mut away = context.configuration.nodes();
     away.retain(|node| !is_up(context, node));
-    let help = format!("Start {}, or repair the network between the nodes.", away.join(" or "));
+    let help = format!(
+        "Start {}, or repair the network between the nodes (Corosync uses UDP port 5405).",
+        away.join(" or ")
+    );
     match (&away[..], context.votes) {
         // Two nodes wait for each other after a boot, because the other one may have newer data.
         ([away], Some(votes)) if votes.expected == 2 => {

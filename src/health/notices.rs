@@ -10,6 +10,9 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
     let mut found = Vec::new();
     let mut outdated = Vec::new();
     for member in &overview.members {
+        if member.report.as_ref().is_some_and(|it| !it.keeps_aborting()) {
+            found.extend(super::node_reports::crashes(member));
+        }
         // The agent of a stopped server does not withdraw its notices.
         if !context.runs_on(&context.resource.id, &member.node) {
             continue;
@@ -19,9 +22,13 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
             outdated.push((member.node.as_str(), binary));
         }
         if let Some(DiskUsage { directory, percent }) = &member.notices.full_disk {
+            let kept = member.report.iter().flat_map(|it| &it.kept_data);
+            let kept: String = kept
+                .map(|path| format!(" Data from before a rebuild is kept in {path}."))
+                .collect();
             let text = format!(
                 "the file system of {directory} is {percent}% full, and commits or failovers will stop when it is full: free up \
-                 space. For binary logs, use PURGE BINARY LOGS. To see what uses it:"
+                 space.{kept} For binary logs, use PURGE BINARY LOGS. To see what uses it:"
             );
             let directory = shlex::try_quote(directory).unwrap_or_default();
             let next = format!("du --all --human-readable --threshold=100M {directory}");

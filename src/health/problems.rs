@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::service::Service;
-use super::{comparison, dual_primary, server_problems};
+use super::{comparison, dual_primary, node_reports, server_problems};
 use crate::cluster::configuration::Resource;
 use crate::cluster::status::{FenceResult, Node, Status};
 use crate::cluster::topology::Topology;
@@ -79,6 +79,7 @@ impl ProblemKind {
             Code::NodeOffline | Code::NodeLost => ProblemKind::NodeOffline,
             Code::StartFailed
             | Code::ServerDown
+            | Code::RepeatedCrashes
             | Code::ServerUnreachable
             | Code::TooManyConnections
             | Code::TlsFailed
@@ -135,16 +136,19 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
         // The headline names the missing quorum. Maintenance mode also keeps a survivor from continuing alone.
         Ok(status) if !status.quorum => found.extend(maintenance(status)),
         Ok(status) => {
+            found.extend(server_problems::promoted_by_hand(context, overview));
             found.extend(maintenance(status));
             found.extend(status.nodes.iter().filter_map(|node| absent(context, status, node)));
             found.extend(unreadable_state(context));
             found.extend(missing_addresses(context, now.1));
             found.extend(super::readers::stopped(context, now.1));
+            found.extend(node_reports::causes(context, overview));
             found.extend(match context.topology() {
                 Topology::DualPrimary => dual_primary::problems(context, status, overview),
                 Topology::Standalone | Topology::SinglePrimary => server_problems::all(context, status, overview, now),
             });
             found.extend(status.nodes.iter().filter_map(|node| idle(context, overview, node)));
+            found.extend(node_reports::waits(overview, &found));
             found.extend(super::fence_paths::problems(context));
             found.extend(other_resources(context, status));
         }
@@ -187,7 +191,8 @@ fn absent(context: &ClusterContext, status: &Status, node: &Node) -> Option<Prob
         ),
         (false, false) => (
             Code::NodeOffline,
-            "offline: the node is down, or Pacemaker is not running on it",
+            "offline: the node is down, Pacemaker is not running on it, or the network blocks Corosync (UDP port 5405). A node \
+             that was reinstalled rejoins with baton add",
             None,
         ),
         (false, true) if is_being_fenced(context, status, name) => (
@@ -229,6 +234,11 @@ fn idle(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<Pr
     }
     // Only a rebuild publishes a condition for a node in standby.
     if let Some(condition) = overview.member(name).and_then(|member| member.condition.as_ref()) {
+        if condition.code == Code::SelfHealing && overview.member(name).is_some_and(|it| it.report.is_none()) {
+            let text = "in standby for an automatic rebuild, which continues only while its service runs. Run there:";
+            let next = "systemctl start baton-maintenance".to_owned();
+            return Some(Problem::on(name, text, Some(next)).coded(Code::Standby));
+        }
         if condition.code == Code::SelfHealing {
             let problem = Problem::on(name, &condition.reason, None).coded(condition.code);
             return Some(problem.of_kind(ProblemKind::Maintenance));

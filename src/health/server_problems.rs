@@ -7,7 +7,7 @@ use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Condition, Cure, FailedAction, Member, Overview};
 use crate::mysql::admin::provision::ADMIN_PASSWORD_FILE;
-use crate::mysql::heals_itself;
+use crate::sys::clock;
 
 pub(super) fn all(
     context: &ClusterContext,
@@ -52,7 +52,7 @@ pub(super) fn all(
         if service.is_writable() && !member.has(Code::ReceiverFailed) {
             found.extend(failing_connection(overview, member));
         }
-        found.extend(inaccessible(overview, member));
+        found.extend(inaccessible(context, overview, member));
     }
     // A server that is out of connections refuses the other nodes as well, and needs no password.
     let is_locked_out = |it: &Member| it.has(Code::AdminRefused) && !matches!(it.access, Access::Failed(..));
@@ -101,25 +101,27 @@ pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Me
             let failure = member.failure_of(FailedAction::Start);
             let reason = failure.map_or(shortened, |failure| &failure.reason);
             let text = format!("the server failed to start: {}", reason.trim_end_matches('.'));
+            let advice = match member.report.as_ref().and_then(|it| it.next_start) {
+                Some(at) => format!(
+                    "The start is retried at {}, so run `baton standby {node}` before you work on its files. Fix the cause; to \
+                     retry it now:",
+                    clock::exact(at)
+                ),
+                None => "Fix the cause, then let Pacemaker try again:".to_owned(),
+            };
             match failure.and_then(|failure| failure.cure) {
                 Some(cure) => (Code::StartFailed, text, cure_command(cure, node)),
-                None if heals_itself(&context.resource) => (
-                    Code::StartFailed,
-                    text + ". Fix the cause. The start is retried with growing pauses; to retry it now:",
-                    cleanup,
-                ),
-                None => (
-                    Code::StartFailed,
-                    text + ". Fix the cause, then let Pacemaker try again:",
-                    cleanup,
-                ),
+                None => (Code::StartFailed, format!("{text}. {advice}"), cleanup),
             }
         }
         // After a clean-up, Pacemaker lists a running server as stopped until it has probed it. A stop deletes the score.
         (None, None) if context.score(node).is_some() && member.silence().is_none() => return None,
         (None, None) => (
             Code::ServerDown,
-            "the server is not running: Pacemaker has not started it yet".to_owned(),
+            format!(
+                "the server is not running: {}",
+                recovery_obstacle(context, node).unwrap_or("Pacemaker has not started it yet".to_owned())
+            ),
             format!("crm_resource --why --resource {id} --node {node}"),
         ),
         _ if status.maintenance || status.node(node)?.maintenance => return None,
@@ -219,7 +221,42 @@ fn failing_connection(overview: &Overview, member: &Member) -> Option<Problem> {
     Some(problem.coded(code).of_kind(ProblemKind::ReplicaBroken))
 }
 
-pub(super) fn inaccessible(overview: &Overview, member: &Member) -> Option<Problem> {
+/// What keeps Pacemaker from starting or restarting this server now.
+fn recovery_obstacle(context: &ClusterContext, node: &str) -> Option<String> {
+    if !context.configuration.manages(&context.resource.id, node) {
+        return Some("Pacemaker does not start or restart it in maintenance mode, or while it is unmanaged".to_owned());
+    }
+    let busy = context
+        .cluster
+        .as_ref()
+        .ok()?
+        .instances
+        .iter()
+        .find(|it| it.action.is_some())?;
+    let (action, id, place) = (busy.action.as_ref()?, &busy.resource, busy.nodes.first()?);
+    Some(match *id == context.resource.id && place == node {
+        true => format!("Pacemaker is {action} it, and its error log shows the progress"),
+        false => format!("Pacemaker does not start or restart it before it has finished {action} {id} on {place}"),
+    })
+}
+
+/// A server that was made writable in maintenance mode, which Pacemaker undoes when that ends.
+pub(super) fn promoted_by_hand(context: &ClusterContext, overview: &Overview) -> Option<Problem> {
+    let primary = &overview.epoch.as_ref()?.node;
+    let node = &overview
+        .members
+        .iter()
+        .find(|it| it.is_writable() && it.node != *primary)?
+        .node;
+    let text = format!(
+        "the server was made writable outside the cluster. When maintenance mode ends, {primary} stays the primary, and all \
+         changes made on {node} are set aside: copy those that you need to {primary} first"
+    );
+    let is_unmanaged = !context.configuration.manages(&context.resource.id, node);
+    is_unmanaged.then(|| Problem::on(node, text, None).coded(Code::WritableReplica))
+}
+
+pub(super) fn inaccessible(context: &ClusterContext, overview: &Overview, member: &Member) -> Option<Problem> {
     let login = overview.login_command(&member.node);
     let (code, text, next) = match &member.access {
         Access::Open => return None,
@@ -241,14 +278,19 @@ pub(super) fn inaccessible(overview: &Overview, member: &Member) -> Option<Probl
             format!("the server is unreachable: {error}. To see who uses its connections, run there:"),
             format!("{} --execute 'SHOW FULL PROCESSLIST'", overview.client()),
         ),
-        Access::Failed(code, error) => (
-            *code,
-            format!(
-                "the server is unreachable: {error}. If it has crashed or hangs, Pacemaker restarts it within seconds. \
-                 Otherwise test the connection:"
-            ),
-            login,
-        ),
+        Access::Failed(code, error) => {
+            let cause = match code {
+                Code::ServerHung => {
+                    "It accepts connections but does not answer in time, so it hangs or its machine is overloaded"
+                }
+                _ => "It is down, or the network or a firewall blocks it",
+            };
+            let outlook = recovery_obstacle(context, &member.node)
+                .map(|it| format!(" {it}."))
+                .unwrap_or_default();
+            let text = format!("the server is unreachable: {error}. {cause}.{outlook} To test the connection:");
+            (Code::ServerUnreachable, text, login)
+        }
     };
     Some(Problem::on(&member.node, text, Some(next)).coded(code))
 }

@@ -24,7 +24,7 @@ mod state;
 pub(crate) mod stored;
 pub(crate) mod verify;
 
-pub(crate) use agent::host::directory as state_directory;
+pub(crate) use agent::host::{directory as state_directory, report_attribute};
 pub(crate) use config::{SELF_HEAL, heals_itself};
 pub(crate) use decide::score;
 

@@ -40,6 +40,8 @@ pub(crate) enum Action {
     ErrantRemoved,
     /// A resource had failed and runs again, so its failure was cleared.
     FailureCleared,
+    /// The data that an earlier repair had kept was deleted, because the disk was nearly full.
+    KeptDataDeleted,
     /// Anything else.
     #[serde(other)]
     Other,

@@ -2,7 +2,6 @@
 
 pub(crate) mod backup;
 pub(crate) mod conflict;
-pub(crate) mod heal;
 pub(crate) mod loss;
 pub(crate) mod peer;
 pub(crate) mod promotion;

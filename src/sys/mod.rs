@@ -22,4 +22,6 @@ pub(crate) mod signals;
 pub(crate) mod sockets;
 mod stream;
 pub(crate) mod text;
+pub(crate) mod throttle;
 pub(crate) mod tls;
+pub(crate) mod tree;

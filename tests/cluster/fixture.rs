@@ -199,6 +199,11 @@ impl<'a> Fixture<'a> {
             None => self.whole()?,
         };
         let baseline = Baseline::of(self.lab)?;
+        // The rebuilds of earlier scenarios must not count toward the weekly limit.
+        for node in self.lab.nodes() {
+            self.lab
+                .exec(node, &["rm", "--force", "/var/lib/baton/db/rebuilds.json"])?;
+        }
         let first = self.next_writer;
         self.next_writer += IDENTITIES;
         let mut run = Run::begin(self, scenario, primary, first);

@@ -37,6 +37,13 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         }
     } else {
         found.extend(several_domains(overview));
+        for Member { node, .. } in &overview.members {
+            found.extend(
+                overview
+                    .other_channels(node)
+                    .map(|text| Finding::degraded(Code::OtherChannel, text).on(node)),
+            );
+        }
     }
     found.extend(
         examined

@@ -45,7 +45,8 @@ fn a_replica_that_catches_up_needs_no_command() {
     let summary = summarize(&context, &overview);
     assert_eq!(
         summary.summary[1],
-        "A failover now is impossible: n2 cannot be promoted: it is still catching up with n1, which needs no action."
+        "A failover now is impossible: n2 cannot be promoted: it is still catching up with n1; if that lasts, check its load and \
+         the network for packet loss."
     );
 }
 
@@ -96,4 +97,29 @@ fn a_ban_of_a_colocated_resource_shapes_the_prediction() {
     assert_eq!(with(THREE, "apache", "false"), ["n2", "n3"]);
     assert_eq!(with(PAIR, "apache", "true"), ["n2"]);
     assert_eq!(with(PAIR, "IPaddr2", "true"), [""; 0]);
+}
+
+#[test]
+fn no_restart_is_promised_while_pacemaker_cannot_act() {
+    let maintenance = "<crm_config><cluster_property_set><nvpair name='maintenance-mode' value='true'/></cluster_property_set></crm_config><nodes>";
+    for (edit, action, code, words) in [
+        (
+            maintenance,
+            None,
+            Code::ServerUnreachable,
+            "does not start or restart it in maintenance mode",
+        ),
+        (
+            "<nodes>",
+            Some("promoting"),
+            Code::ServerUnreachable,
+            "before it has finished promoting db on n1",
+        ),
+        ("<nodes>", None, Code::ServerHung, "hangs or its machine is overloaded"),
+    ] {
+        let (mut context, mut overview) = cluster_with(PAIR, ("<nodes>", edit));
+        context.cluster.as_mut().unwrap().instances[0].action = action.map(str::to_owned);
+        overview.members[1].access = Access::Failed(code, String::new());
+        has_problem(&summarize(&context, &overview), words, "--host=n2");
+    }
 }

@@ -18,7 +18,7 @@ use crate::mysql::decide::reason::Reason;
 use crate::mysql::node::ClusterState;
 use crate::mysql::server::observe;
 use crate::mysql::state::{
-    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Notices, Request, Seen, Server,
+    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, NodeReport, Notices, Request, Seen, Server,
 };
 use crate::mysql::stored;
 use crate::ocf::env::Context;
@@ -38,6 +38,7 @@ struct Reports {
     backlogs: BTreeMap<String, Backlog>,
     failures: BTreeMap<String, ActionFailure>,
     notices: BTreeMap<String, Notices>,
+    of_services: BTreeMap<String, NodeReport>,
 }
 
 impl Overview {
@@ -117,8 +118,13 @@ fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Re
         Topology::DualPrimary => Host::in_cluster(context, config, None),
         Topology::Standalone | Topology::SinglePrimary => Host::open(context, config, None),
     };
-    let ((statuses, backlogs), (conditions, (failures, notices))) = both(
-        || both(|| host()?.acker_statuses(), || host()?.backlogs()),
+    let ((statuses, (backlogs, of_services)), (conditions, (failures, notices))) = both(
+        || {
+            both(
+                || host()?.acker_statuses(),
+                || both(|| host()?.backlogs(), || host()?.node_reports()),
+            )
+        },
         || {
             both(
                 || host()?.conditions(),
@@ -132,6 +138,7 @@ fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Re
         backlogs: backlogs.unwrap_or_default(),
         failures: failures.unwrap_or_default(),
         notices: notices.unwrap_or_default(),
+        of_services: of_services?,
     })
 }
 
@@ -139,6 +146,7 @@ fn add_reports(member: &mut Member, reports: &mut Reports, epoch: Option<&Epoch>
     let node = &member.node;
     member.condition = reports.conditions.remove(node).or(member.condition.take());
     member.failure = reports.failures.remove(node);
+    member.report = reports.of_services.remove(node);
     member.notices = reports.notices.remove(node).unwrap_or_default();
     if member.server.as_ref().is_ok_and(|it| !it.gtids.pending().is_empty()) {
         member.backlog = reports.backlogs.remove(node);
@@ -219,6 +227,7 @@ fn access(error: &Error) -> Access {
         cause @ Error::Sql { .. } => Access::Denied(cause.to_string()),
         cause @ Error::Tls { .. } => Access::Failed(Code::TlsFailed, cause.to_string()),
         cause @ Error::TooManyConnections(_) => Access::Failed(Code::TooManyConnections, cause.to_string()),
+        cause @ Error::Silent { .. } => Access::Failed(Code::ServerHung, cause.to_string()),
         cause => Access::Failed(Code::ServerUnreachable, cause.to_string()),
     }
 }
@@ -245,6 +254,7 @@ pub(super) fn silent(node: &str, error: String, access: Access) -> Member {
         failure: None,
         backlog: None,
         notices: Notices::default(),
+        report: None,
     }
 }
 

@@ -172,6 +172,29 @@ impl Overview {
         None
     }
 
+    /// A warning if this server has replication channels besides the cluster's own.
+    pub(crate) fn other_channels(&self, node: &str) -> Option<String> {
+        let (statement, column) = match self.member(node)?.version()?.contains("MariaDB") {
+            true => ("SHOW ALL SLAVES STATUS", "Connection_name"),
+            false => ("SHOW REPLICA STATUS", "Channel_Name"),
+        };
+        let rows = connect::remote_connection(&self.config, node, ASK)
+            .ok()?
+            .rows(statement)
+            .ok()?;
+        let names = Vec::from_iter(
+            rows.iter()
+                .filter_map(|row| row.get(&[column]))
+                .filter(|name| !name.is_empty()),
+        );
+        let text = format!(
+            "replication channel '{}' stays on {node} when the primary moves, and what it writes on a replica are errant \
+             transactions. See docs/guarantees.md",
+            names.join("', '")
+        );
+        (!names.is_empty()).then_some(text)
+    }
+
     /// Asks every server that answered before.
     pub(crate) fn examine(&self) -> Vec<Examination> {
         let answering = self.members.iter().filter(|member| member.silence().is_none());

@@ -1,8 +1,11 @@
 //! Server access for administration: what the `baton` commands read and change outside of any OCF action.
 
+pub(crate) mod activity;
+pub(crate) mod damage;
 pub(crate) mod drain;
 mod gather;
 pub(crate) mod inspect;
+pub(crate) mod log_watch;
 pub(crate) mod lone_boot;
 pub(crate) mod options;
 pub(crate) mod overview;

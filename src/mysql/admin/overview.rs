@@ -17,7 +17,8 @@ use crate::mysql::state::BackupReport;
 pub(crate) use crate::mysql::state::Series;
 use crate::mysql::state::{AckerStatus, Epoch, Link, RelayLog, Server, Thread, ThreadError};
 pub(crate) use crate::mysql::state::{
-    ActionFailure, Backlog, Condition, Cure, DiskUsage, FailedAction, Hook, HookFailure, LongTransaction, Notices,
+    ActionFailure, Backlog, CRASH_WINDOW_MINUTES, Condition, Cure, DiskUsage, FailedAction, FileDamage, Hook,
+    HookFailure, LongTransaction, NodeReport, Notices, REPEATED_CRASHES,
 };
 
 pub(crate) struct Overview {
@@ -51,6 +52,8 @@ pub(crate) struct Member {
     /// What its agent measured last, unless the applier has caught up since.
     pub(crate) backlog: Option<Backlog>,
     pub(crate) notices: Notices,
+    /// None while `baton maintain` does not run there, and from release 1.0.
+    pub(crate) report: Option<NodeReport>,
 }
 
 /// What other nodes get when they log in to a server. Its own node knows more, but must reach the same verdict.
@@ -305,6 +308,10 @@ impl Member {
     pub(crate) fn is_faithful(&self) -> bool {
         let is_whole = self.link().is_some_and(|link| link.filter.is_none());
         self.replicates() && is_whole && !self.needs_rebuild()
+    }
+
+    pub(crate) fn damage(&self) -> Option<&FileDamage> {
+        self.report.as_ref()?.damage.as_ref()
     }
 
     pub(crate) fn cure(&self) -> Option<Cure> {

@@ -48,6 +48,7 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("hang_timeout", Kind::Time, "3s"),
     Param::new("connectivity_check", Kind::Ip, ""),
     Param::new("write_timeout", Kind::Time, "5s"),
+    Param::new("rebuild_max_rate", Kind::Integer, "0"),
     Param::new(SELF_HEAL, Kind::Boolean, "false"),
     Param::new("replication", Kind::Choice(&["semi-sync", "async"]), "semi-sync"),
     Param::new("loss", Kind::Choice(&["never", "bounded"]), "never"),
@@ -62,7 +63,7 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("hook_timeout", Kind::Time, "10s"),
 ];
 /// Those that `ocf:baton:dual-primary` has too: all up to `self_heal`.
-pub(super) const PARAMS_WITHOUT_ROLES: &[Param] = PARAMS.split_at(28).0;
+pub(super) const PARAMS_WITHOUT_ROLES: &[Param] = PARAMS.split_at(29).0;
 
 /// The parameters that decisions need.
 #[derive(Debug, Clone, Copy)]
@@ -121,6 +122,8 @@ pub(crate) struct Config {
     pub(crate) reader_attribute: Option<String>,
     /// Whether a quarantined node gets new data without being asked for.
     pub(crate) rebuilds: bool,
+    /// The limit for the copy of a rebuild, in MiB/s; 0 for none.
+    pub(crate) rebuild_max_rate: u64,
     /// Whether `baton-maintenance.service` repairs what it safely can.
     pub(crate) self_heal: bool,
     /// Whether the primary runs events.
@@ -203,6 +206,7 @@ impl Config {
             trusted: words("trusted_accounts"),
             reader_attribute: params.text("reader_attribute").map(str::to_owned),
             rebuilds: text("on_divergence") == "rebuild",
+            rebuild_max_rate: params.integer("rebuild_max_rate")?.unwrap_or_default(),
             self_heal: params.boolean(SELF_HEAL)?,
             event_scheduler: params.boolean("event_scheduler")?,
             apply_stall_timeout: params.time("apply_stall_timeout")?,

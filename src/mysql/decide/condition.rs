@@ -82,6 +82,7 @@ impl Reason {
     /// The command that helps, where there is one.
     pub(crate) fn cure(&self) -> Option<Cure> {
         match self {
+            Reason::ApplierFailed(error) if error.is_damaged_table() => Some(Cure::Rebuild),
             Reason::ApplierFailed(_) => Some(Cure::Repair),
             Reason::ReceiverFailed(error) if error.is_missing_binlog() => Some(Cure::Rebuild),
             Reason::Outdated(_) => Some(Cure::Restart),

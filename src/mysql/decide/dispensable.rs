@@ -3,7 +3,7 @@
 use super::completeness::with_epoch;
 use super::repair::is_harmless;
 use crate::mysql::gtid::{GtidState, Position};
-use crate::mysql::state::{Epoch, Record, Server, Transaction};
+use crate::mysql::state::{Epoch, EpochId, Record, Server, Transaction};
 
 /// A transaction that this node has and the primary lacks.
 pub(crate) struct Extra {
@@ -37,6 +37,13 @@ pub(crate) enum Surplus {
 /// Whether this former primary has not replicated since, and the primary has every transaction that it reported as committed.
 pub(crate) fn was_succeeded(record: &Record, epoch: &Epoch) -> bool {
     record.is_succeeded_by(epoch) && !record.has_followed() && !record.was_shutting_down
+}
+
+/// Whether the record alone shows that the primary has every commit that this node made or received as part of the cluster.
+pub(crate) fn is_covered(record: &Record, epoch: &Epoch) -> bool {
+    let is_ancestor = |followed: &EpochId| *followed == epoch.id() || epoch.succeeds(followed);
+    let is_replica = record.has_followed() && record.followed.as_ref().is_some_and(is_ancestor);
+    (is_replica || was_succeeded(record, epoch)) && !record.quarantined && record.broken_history(Some(epoch)).is_none()
 }
 
 /// Whether its commit had to wait for a replica. An administrator can also write on a server that was demoted.

@@ -30,7 +30,16 @@ const MISSING_BINLOG: [&str; 10] = [
 /// MariaDB's and MySQL's error of an applier that cannot read the relay log.
 const RELAY_LOG_UNREADABLE: [u32; 2] = [1594, 13121];
 
+/// Errors for a table whose files are corrupt or missing.
+const DAMAGED_TABLE: [u32; 14] = [
+    126, 127, 130, 144, 145, 1017, 1033, 1034, 1194, 1195, 1712, 1812, 1877, 1932,
+];
+
 impl ThreadError {
+    pub(crate) fn is_damaged_table(&self) -> bool {
+        DAMAGED_TABLE.contains(&self.code) || self.code == 1030 && self.text.contains("Tablespace is missing")
+    }
+
     /// Whether the source's binary log cannot supply what this receiver needs.
     pub(crate) fn is_missing_binlog(&self) -> bool {
         let text = self.text.to_lowercase();

@@ -91,8 +91,8 @@ pub(crate) enum Reason {
     #[error("the replica cannot receive from its source: error {}: {}", .0.code, .0.text)]
     ReceiverFailed(ThreadError),
     #[error(
-        "the replica cannot apply a transaction: error {}: {}; see baton repair",
-        .0.code, .0.text
+        "the replica cannot apply a transaction: error {}: {}; see baton {}",
+        .0.code, .0.text, if .0.is_damaged_table() { "rebuild" } else { "repair" }
     )]
     ApplierFailed(ThreadError),
     #[error("replication was stopped manually: START REPLICA resumes it while the primary is up")]

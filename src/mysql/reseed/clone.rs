@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::files::{self, helper_data, new_data};
 use super::keys::KEYRING_CONFIGS;
-use super::{LONGEST, Progress};
+use super::{LONGEST, OnProgress, Progress};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::config::configured::Configured;
@@ -30,6 +30,13 @@ const MANIFEST: &str = "mysqld.my";
 /// The options of keyring plugins that name a file or directory. Others may be passwords, which must stay off a command line.
 const KEYRING_PATHS: [&str; 4] = ["_data", "_config", "_conf_dir", "_conf_file"];
 
+/// The plugin reads these limits on the recipient, whose temporary server has no option files.
+const LIMITS: [&str; 3] = [
+    "clone_max_concurrency",
+    "clone_max_data_bandwidth",
+    "clone_max_network_bandwidth",
+];
+
 /// A server that somebody else has started may lack the plugin.
 pub(super) fn obstacle(donor: &mut Connection, from: &str) -> Result<Option<String>> {
     let is_loaded = clone::is_loaded(donor)?;
@@ -43,14 +50,14 @@ pub(super) fn clone(
     config: &Config,
     from: &str,
     make_room: &dyn Fn(u64) -> Result<()>,
-    tell: &mut dyn FnMut(Progress),
+    tell: OnProgress<'_>,
 ) -> Result<()> {
     let mut room = None;
     let mut watch = |progress: Progress| {
         if progress.done > 0 && room.is_none() {
             room = Some(make_room(0));
         }
-        tell(progress);
+        tell(progress)
     };
     let cloned = attempt(config, from, 0, &mut watch);
     let Err(error) = cloned else {
@@ -65,7 +72,7 @@ pub(super) fn clone(
 }
 
 /// `needed`: the size of the donor's data, as far as it is known.
-fn attempt(config: &Config, from: &str, needed: u64, tell: &mut dyn FnMut(Progress)) -> Result<()> {
+fn attempt(config: &Config, from: &str, needed: u64, tell: OnProgress<'_>) -> Result<()> {
     let mut fetch_with = |helper: &Path| {
         let (socket, target) = (&helper.join("socket"), &new_data(&config.datadir));
         fetch(config, from, &Places { helper, socket, target }, tell)
@@ -90,7 +97,7 @@ pub(super) struct Places<'a> {
     pub(super) target: &'a Path,
 }
 
-pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: &mut dyn FnMut(Progress)) -> Result<()> {
+pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: OnProgress<'_>) -> Result<()> {
     let Places { helper, socket, target } = *places;
     let (binary, account) = (daemon::binary(config)?, daemon::account(config)?);
     let settings = clone::settings(&mut remote_connection(config, from, START)?)?;
@@ -104,29 +111,35 @@ pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: &mut
     };
     server(&["--initialize-insecure".to_owned()]).output(Deadline::after(START))?;
     let mut options = clone::helper_options(socket);
-    options.extend(keyring_options(&config.datadir, &daemon::options(config)?));
+    let configured = daemon::options(config)?;
+    options.extend(keyring_options(&config.datadir, &configured));
+    for name in LIMITS {
+        options.extend(configured.value(name).map(|value| format!("--{name}={value}")));
+    }
+    if config.rebuild_max_rate > 0 {
+        options.push(format!("--clone_max_data_bandwidth={}", config.rebuild_max_rate));
+    }
     copy_keyring_configuration(config, helper)?;
     let running = server(&options).tied().start()?;
     let host = config.address_of(from);
     let login = config.replication.credentials.login()?;
-    let done = std::thread::scope(|scope| {
-        let cloning = scope.spawn(|| {
-            let mut connection = connect(socket)?;
-            clone::fetch(&mut connection, &host, config.replication.port, &login, target)
-        });
+    let mut session = connect(socket)?;
+    std::thread::scope(|scope| {
+        let cloning = scope.spawn(move || clone::fetch(&mut session, &host, config.replication.port, &login, target));
+        // An early return kills the server, which ends that thread.
+        let running = running;
         while !cloning.is_finished() {
             Deadline::after(STEP).pause(STEP);
             // Without an answer, the bar stays where it is.
             if let Ok((done, total)) = connect(socket).and_then(|mut connection| clone::progress(&mut connection)) {
-                tell(Progress { done, total });
+                tell(Progress { done, total })?;
             }
         }
+        running.stop(Deadline::after(START));
         cloning
             .join()
             .unwrap_or_else(|_| Err(Error::State("the copy is incomplete".to_owned())))
-    });
-    running.stop(Deadline::after(START));
-    done
+    })
 }
 
 /// The temporary server encrypts the keys of encrypted tablespaces again, with a master key that it stores in this node's keyring.

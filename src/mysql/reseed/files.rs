@@ -108,7 +108,7 @@ pub(super) fn unlink_tablespaces(config: &Config, copy: &Path) -> Result<()> {
     run_with(config, UNLINK, vec![copy.display().to_string()])
 }
 
-fn run_with(config: &Config, step: &str, arguments: Vec<String>) -> Result<()> {
+pub(super) fn run_with(config: &Config, step: &str, arguments: Vec<String>) -> Result<()> {
     Command::new("/proc/self/exe")
         .args(["mysql", FILES, step])
         .args(arguments)

@@ -19,7 +19,7 @@ pub(crate) fn copy(config: &Config, own_name: &str, family: Family, work: &Path,
             backup
                 .tied()
                 .pipe_to(std::io::sink(), Deadline::after(LONGEST), LONGEST)?;
-            take::prepare(config, &target)?;
+            take::prepare(config, &target, None)?;
             files::unlink_tablespaces(config, &target)
         }
         Family::MySql => {
@@ -30,7 +30,9 @@ pub(crate) fn copy(config: &Config, own_name: &str, family: Family, work: &Path,
                 socket,
                 target: &target,
             };
-            clone::fetch(config, own_name, &places, &mut |_| {})?;
+            let mut unthrottled = config.clone();
+            unthrottled.rebuild_max_rate = 0;
+            clone::fetch(&unthrottled, own_name, &places, &mut |_| Ok(()))?;
             clone::copy_keyring_configuration(config, &target)
         }
     }

@@ -28,13 +28,12 @@ use sha2::Sha256;
 
 use self::layout::{Format, Location};
 use self::old_data::make_room;
-pub(crate) use self::old_data::{OldData, has_old, has_room, kept};
+pub(crate) use self::old_data::{OldData, Space, delete_expired, has_old, kept};
 use super::agent::host::{Host, fact};
 use super::config::{self, Config, PARAMS};
 use super::dialect::{self, Family, Product};
 use super::node::ClusterState;
-use super::server::tables::{self, Table};
-use super::server::{connect, daemon, launch, owner};
+use super::server::{connect, daemon, launch, owner, tables};
 use super::state::{Condition, Cure};
 use crate::cluster::configuration::Resource;
 use crate::code::Code;
@@ -103,6 +102,17 @@ pub(crate) struct Progress {
     pub(crate) total: u64,
 }
 
+/// Receives the progress of a copy, and cancels the copy by returning an error.
+type OnProgress<'a> = &'a mut dyn FnMut(Progress) -> Result<()>;
+
+pub(crate) struct Transfer<'a> {
+    pub(crate) from: &'a str,
+    pub(crate) old: OldData,
+    /// Overrides the parameter `rebuild_max_rate`.
+    pub(crate) max_rate: Option<u64>,
+    pub(crate) is_self_healing: bool,
+}
+
 /// Whether the data directory has all that belongs to it: no copy was interrupted.
 pub(crate) fn is_whole(resource: &Resource, own_name: &str) -> bool {
     let config = config::of(resource, own_name, LONGEST);
@@ -141,19 +151,34 @@ pub(crate) fn obstacle_at(resource: &Resource, own_name: &str, from: &str) -> Re
     }
 }
 
-/// Replaces the data of this node by a copy from `from`. The server does not run, and Pacemaker does not start it.
+/// Why a copy from this donor would probably turn out to be unusable, once all of it has arrived.
+pub(crate) fn late_failure(resource: &Resource, own_name: &str, from: &str) -> Result<Option<String>> {
+    let (_, config) = config::of(resource, own_name, LONGEST)?;
+    let mut donor = connect::remote_connection(&config, from, SILENCE)?;
+    let own = daemon::product(&daemon::binary(&config)?, Deadline::after(SILENCE))?;
+    if own.family == Family::MySql {
+        let tables = dialect::mysql::clone::tables_left_empty(&mut donor)?;
+        return Ok(refuse_empty(&tables).err().map(|error| error.to_string()));
+    }
+    let theirs = dialect::product(&mut donor)?;
+    Ok((own.version.series() != theirs.version.series())
+        .then(|| format!("{from} runs {theirs}, and {own_name} has {own}")))
+}
+
+/// Replaces the data of this node by a copy. The server does not run, and Pacemaker does not start it.
 ///
 /// # Errors
 /// This may be repeated.
 pub(crate) fn replace(
     resource: &Resource,
     own_name: &str,
-    from: &str,
-    old: OldData,
+    transfer: &Transfer<'_>,
     call: &dyn Fn() -> Result<()>,
-    tell: &mut dyn FnMut(Progress),
+    tell: OnProgress<'_>,
 ) -> Result<()> {
-    let (context, config) = config::of(resource, own_name, LONGEST)?;
+    let Transfer { from, old, .. } = *transfer;
+    let (context, mut config) = config::of(resource, own_name, LONGEST)?;
+    config.rebuild_max_rate = transfer.max_rate.unwrap_or(config.rebuild_max_rate);
     // No server starts meanwhile, and no other copy begins.
     let _lock = owner::take(&config.datadir, &context.instance)?;
     let condition = |reason, cure| Condition {
@@ -162,15 +187,15 @@ pub(crate) fn replace(
         cure,
         code: Code::Rebuilding,
     };
-    let begun = match old {
-        OldData::KeepUntilNextTime => Condition {
+    let begun = match transfer.is_self_healing {
+        true => Condition {
             code: Code::SelfHealing,
             ..condition(
                 format!("is being rebuilt automatically from {from}: no action is needed"),
                 None,
             )
         },
-        _ => condition(
+        false => condition(
             format!("is being rebuilt from {from}, or the rebuild was interrupted"),
             Some(Cure::Rebuild),
         ),
@@ -202,7 +227,7 @@ fn fetch(
     from: &str,
     old: OldData,
     call: &dyn Fn() -> Result<()>,
-    tell: &mut dyn FnMut(Progress),
+    tell: OnProgress<'_>,
 ) -> Result<()> {
     if daemon::find(&config.datadir)? != super::state::Liveness::Absent {
         // Pacemaker's has stopped. This one was started for a copy that was interrupted.
@@ -215,7 +240,7 @@ fn fetch(
     }
     files::run(config, files::BEGIN)?;
     let product = daemon::product(&daemon::binary(config)?, Deadline::after(SILENCE))?;
-    if matches!(old, OldData::Discard | OldData::KeepUntilNextTime) {
+    if old == OldData::Discard {
         check_before_discarding(config, product, from)?;
     }
     let make_room = |needed: u64| make_room(config, from, old, needed);
@@ -297,7 +322,7 @@ fn locations_outside(config: &Config) -> Result<Vec<Location>> {
 }
 
 /// MySQL copies the rows of InnoDB, and makes the tables of all other engines without any.
-fn refuse_empty(tables: &[Table]) -> Result<()> {
+fn refuse_empty(tables: &[impl ToString]) -> Result<()> {
     let names: Vec<String> = tables.iter().map(ToString::to_string).collect();
     match names.is_empty() {
         true => Ok(()),

@@ -8,7 +8,7 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::files::new_data;
-use super::{LONGEST, Progress, Request, SILENCE, attribute, error_attribute, proof, version};
+use super::{LONGEST, OnProgress, Progress, Request, SILENCE, attribute, error_attribute, proof, version};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
@@ -17,6 +17,7 @@ use crate::ocf::env::Context;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::meeting::{Accepted, Listener, PORT};
+use crate::sys::throttle::Throttle;
 
 /// How long the other node may take to begin, and how often it is called.
 const ANSWER: Duration = Duration::from_secs(15);
@@ -33,7 +34,7 @@ pub(super) fn take(
     from: &str,
     call: &dyn Fn() -> Result<()>,
     make_room: &dyn Fn(u64) -> Result<()>,
-    tell: &mut dyn FnMut(Progress),
+    tell: OnProgress<'_>,
 ) -> Result<()> {
     let cluster = Cluster::open(context)?;
     // Without them, the other node would send for nothing.
@@ -71,10 +72,13 @@ pub(super) fn take(
         stream,
         progress: Progress { done: 0, total },
         tell,
+        throttle: Throttle::new(config.rebuild_max_rate),
+        canceled: None,
         broken: None,
     };
     let target = new_data(&config.datadir);
     let unpacked = unpack(config, &target)?.feed(&mut counted, Deadline::after(LONGEST));
+    counted.canceled.map_or(Ok(()), Err)?;
     if let Some(how) = counted.broken {
         let megabytes = counted.progress.done / 1_000_000;
         // After a network failure, the donor reports only a broken pipe.
@@ -85,16 +89,22 @@ pub(super) fn take(
         )));
     }
     unpacked?;
-    prepare(config, &target)?;
+    // This node's server is stopped, so its memory is free.
+    prepare(
+        config,
+        &target,
+        daemon::options(config)?.value("innodb_buffer_pool_size"),
+    )?;
     // Without it, the server only runs mariadb-upgrade.
     let _ = version::restore(context, config, &request, &target);
     Ok(())
 }
 
 /// Applies the redo log, so that a server can start on the copy.
-pub(super) fn prepare(config: &Config, copy: &Path) -> Result<()> {
+pub(super) fn prepare(config: &Config, copy: &Path, memory: Option<&str>) -> Result<()> {
     let prepare =
         Command::new("mariadb-backup").args(["--prepare".to_owned(), format!("--target-dir={}", copy.display())]);
+    let prepare = prepare.args(memory.map(|size| format!("--use-memory={size}")));
     let prepare = prepare.under(&daemon::account(config)?).tied();
     prepare.pipe_to(std::io::sink(), Deadline::after(LONGEST), LONGEST)
 }
@@ -153,7 +163,9 @@ fn greet(stream: &mut Accepted, proof: &Hmac<Sha256>) -> Option<u64> {
 struct Counted<'a> {
     stream: Accepted,
     progress: Progress,
-    tell: &'a mut dyn FnMut(Progress),
+    tell: OnProgress<'a>,
+    throttle: Throttle,
+    canceled: Option<Error>,
     /// Why nothing more arrives.
     broken: Option<ErrorKind>,
 }
@@ -164,7 +176,11 @@ impl Read for Counted<'_> {
         let length = read.inspect_err(|error| self.broken = Some(error.kind()))?;
         self.progress.done += length as u64;
         self.progress.total = self.progress.total.max(self.progress.done);
-        (self.tell)(self.progress);
+        if let Err(error) = (self.tell)(self.progress) {
+            self.canceled = Some(error);
+            return Err(ErrorKind::ConnectionAborted.into());
+        }
+        self.throttle.pass(length as u64);
         Ok(length)
     }
 }

@@ -83,7 +83,7 @@ pub(crate) fn is_same(known: &str, found: &str) -> bool {
 }
 
 /// The inode number alone is not enough: the file system uses it again.
-pub(super) fn named(name: &str, meta: &Metadata) -> String {
+pub(crate) fn named(name: &str, meta: &Metadata) -> String {
     let born = meta
         .created()
         .ok()

@@ -8,6 +8,8 @@ use crate::error::{Error, Result};
 use crate::mysql::state::{LogEnd, LogFile};
 use crate::sys::{clock, files};
 
+const KEPT_AUTOMATICALLY: &str = "kept-automatic";
+
 /// The files `base.000001` and so on, oldest first.
 pub(crate) fn list(base: &Path) -> Result<Vec<PathBuf>> {
     let (Some(directory), Some(stem)) = (base.parent(), base.file_name()) else {
@@ -43,18 +45,30 @@ pub(crate) enum Keep {
 pub(crate) fn keep(base: &Path, how: Keep) -> Result<String> {
     let suffix = match how {
         Keep::Forever => format!("kept-{}", clock::unix_millis()),
-        Keep::UntilNextTime => "kept-automatic".to_owned(),
-    };
-    for path in entries(base.parent().unwrap_or(base))? {
-        if path.extension().is_some_and(|it| *it == *suffix) && path.with_extension("").with_extension("") == base {
-            files::remove(&path)?;
+        Keep::UntilNextTime => {
+            delete_kept_automatically(base)?;
+            KEPT_AUTOMATICALLY.to_owned()
         }
-    }
+    };
     for path in list(base)? {
         let kept = format!("{}.{suffix}", path.display());
         std::fs::hard_link(&path, &kept).map_err(|error| Error::file("cannot create", Path::new(&kept), error))?;
     }
     Ok(format!("{}.*.{suffix}", base.display()))
+}
+
+/// Deletes the names of [`Keep::UntilNextTime`]. Returns their pattern, if there were any.
+pub(crate) fn delete_kept_automatically(base: &Path) -> Result<Option<String>> {
+    let mut pattern = None;
+    for path in entries(base.parent().unwrap_or(base))? {
+        if path.extension().is_some_and(|it| it == KEPT_AUTOMATICALLY)
+            && path.with_extension("").with_extension("") == base
+        {
+            files::remove(&path)?;
+            pattern = Some(format!("{}.*.{KEPT_AUTOMATICALLY}", base.display()));
+        }
+    }
+    Ok(pattern)
 }
 
 fn end_of(path: &Path) -> Result<Option<LogEnd>> {

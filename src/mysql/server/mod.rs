@@ -5,6 +5,7 @@ pub(super) mod connect;
 pub(super) mod daemon;
 pub(super) mod datadir;
 pub(super) mod disk;
+pub(crate) mod error_log;
 pub(super) mod launch;
 pub(super) mod log_events;
 pub(super) mod log_files;

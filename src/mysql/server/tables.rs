@@ -84,7 +84,7 @@ fn table(schema: &str, file: &str) -> Option<Table> {
 }
 
 /// Names are in files as `a@002db` for `a-b`.
-fn decoded(name: &str) -> String {
+pub(crate) fn decoded(name: &str) -> String {
     let mut parts = name.split('@');
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {

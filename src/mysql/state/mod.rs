@@ -14,6 +14,7 @@ mod format_tests;
 mod hooks;
 mod notices;
 mod record;
+mod report;
 mod sample;
 mod semi_sync;
 
@@ -31,6 +32,7 @@ pub(crate) use events::{Event, EventStatus, RecordedEvents};
 pub(crate) use hooks::{Hook, HookFailure};
 pub(crate) use notices::{DiskUsage, Notices, StoppedEvent};
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role, Series};
+pub(crate) use report::{CRASH_WINDOW_MINUTES, FileDamage, NodeReport, REPEATED_CRASHES};
 pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};
 pub(crate) use semi_sync::{NO_FALLBACK_MS, SemiSync};
 

@@ -4,6 +4,7 @@ mod input;
 mod list;
 mod location;
 pub(crate) mod restore;
+mod schedule;
 pub(crate) mod service;
 
 use std::path::PathBuf;

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use super::schedule::{Schedule, Source};
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::context_cache::ContextCache;
@@ -20,10 +21,6 @@ use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files};
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// Between two backups that nobody has asked for, and thus between the attempts at one.
-const REST: Duration = Duration::from_secs(15 * 60);
-/// How long a backup waits for a healthy replica before the primary takes it.
-const WAIT_FOR_REPLICA: Duration = Duration::from_secs(3600);
 /// An interruption of the archiving is reported after this time. Every failover causes a short one.
 const INTERRUPTION: Duration = Duration::from_secs(20);
 
@@ -62,9 +59,7 @@ struct Service {
     backup: Option<(Assignment, JoinHandle<Result<()>>)>,
     backup_error: Option<String>,
     request: u64,
-    rest: Option<Deadline>,
-    /// While a backup is due, and no node is available.
-    wait_for_replica: Option<Deadline>,
+    schedule: Schedule,
 }
 
 impl Service {
@@ -73,7 +68,7 @@ impl Service {
         let mut reports = shared::reports(&context.tools, id)?;
         let published = reports.remove(node);
         if std::mem::replace(&mut self.request, settings.request) != settings.request {
-            (self.rest, self.backup_error, self.archive_error) = (None, None, None);
+            (self.schedule.last_start, self.backup_error, self.archive_error) = (None, None, None);
         }
         let report = self.work(context, settings, &mut reports).unwrap_or_else(|error| {
             self.assign(None);
@@ -125,15 +120,18 @@ impl Service {
         let is_archiving =
             until.is_some_and(|until| context.observed_at - until < INTERRUPTION.as_secs().cast_signed());
         self.archive_error.take_if(|_| is_archiving);
-        let may_start = is_archiving && self.rest.is_none_or(Deadline::expired) && assignment.is_some();
-        let stands_in = context.is_primary(&context.own_name) && self.wait_for_replica.is_some_and(Deadline::expired);
+        let source = if is_archiving && assignment.is_some() {
+            source(context)
+        } else {
+            Source::Unfit
+        };
         let mut report = BackupReport {
             request: settings.request,
             restorable: plan::restorable(&archive, &settings.id),
             oldest_backup: archive.backups.first().map(|backup| backup.finished),
             archived_until: until.map(|until| until - until % 60),
             verified_at: archive.verified_at(),
-            is_available: may_start && (is_healthy_replica(context, &context.own_name) || stands_in),
+            is_available: self.schedule.is_available(source, clock::uptime()),
             percent: self
                 .backup
                 .as_ref()
@@ -150,7 +148,7 @@ impl Service {
         if let Some(assignment) = assignment.filter(|_| self.is_my_turn(context, settings, reports)) {
             let (job, request) = (assignment.clone(), settings.request);
             self.backup = Some((assignment, std::thread::spawn(move || take::take(&job, request))));
-            self.rest = Some(Deadline::after(REST));
+            self.schedule.last_start = Some(clock::uptime());
             report.percent = Some(0);
         }
         Ok(report)
@@ -160,11 +158,7 @@ impl Service {
         let scheduled = clock::last_daily(settings.minute_of_day, context.observed_at);
         let is_due = backups::is_due(reports, scheduled, settings.request);
         let has_replica = context.nodes().iter().any(|node| is_healthy_replica(context, node));
-        if is_due && !has_replica {
-            self.wait_for_replica.get_or_insert(Deadline::after(WAIT_FOR_REPLICA));
-        } else {
-            self.wait_for_replica = None;
-        }
+        self.schedule.note_waiting(is_due && !has_replica, clock::uptime());
         is_due && backups::next_node(reports) == Some(&context.own_name)
     }
 
@@ -187,6 +181,16 @@ impl Service {
                 assignment.archive(&|| wanted.lock().is_ok_and(|wanted| wanted.as_ref().is_some_and(is_same)))
             }));
         }
+    }
+}
+
+fn source(context: &ClusterContext) -> Source {
+    if is_healthy_replica(context, &context.own_name) {
+        Source::HealthyReplica
+    } else if context.is_primary(&context.own_name) {
+        Source::Primary
+    } else {
+        Source::Unfit
     }
 }
 

@@ -142,7 +142,8 @@ pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>, old: OldPrima
 }
 
 fn remarks(summary: &Summary, overview: &Overview, to: &str) -> Vec<String> {
-    let mut remarks = Vec::new();
+    let channels = summary.primary.as_ref().and_then(|node| overview.other_channels(node));
+    let mut remarks = Vec::from_iter(channels.map(|text| format!("The {text}.")));
     if let Some(lag) = lag(overview, to).filter(|lag| *lag > CLOSE) {
         remarks.push(format!(
             "{to} is {lag} s behind: it catches up first, while writes continue."

@@ -31,6 +31,13 @@ pub(super) fn obstacle(
     if let Access::Denied(error) | Access::Failed(_, error) = &member.access {
         return Some(format!("the other nodes cannot log in there to replicate ({error})"));
     }
+    let is_primary_intact = overview
+        .members
+        .iter()
+        .any(|it| it.is_writable() && it.damage().is_none());
+    if let Some(damage) = member.damage().filter(|_| is_primary_intact) {
+        return Some(format!("{} there (baton rebuild {node})", damage.subject()));
+    }
     if let Some(obstacle) = candidate.and_then(|candidate| candidate.obstacle.clone()) {
         return Some(obstacle);
     }

@@ -195,6 +195,18 @@ mod tests {
     }
 
     #[test]
+    fn a_rate_limit_must_exempt_the_nodes() {
+        let limit = "limit tcp 3306 0.0.0.0/0 any 0.0.0.0/0 in";
+        let exempt = ["allow tcp 3306 0.0.0.0/0 any 192.0.2.0/24 in", limit];
+        assert_refused(
+            &spec(2),
+            &with_rules(&exempt, &[limit]),
+            "ufw prepend allow from 192.0.2.11",
+        );
+        assert_eq!(outcome(&spec(2), &with_rules(&exempt, &exempt)), "web1 -> web2");
+    }
+
+    #[test]
     fn a_client_of_the_primary_must_be_admitted_everywhere_at_the_virtual_ip() {
         let fix = "ufw allow from 10.1.0.0/16 to any port 3306 proto tcp";
         assert_refused(&spec(2), &with_rules(&[APPLICATION], &[]), fix);

@@ -5,9 +5,9 @@
 
 use lab::family::{Family, Words, both};
 
-use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, Scenario, release, test};
-use crate::script::Expect::{NewPrimary, PrimaryOn, Says, Whole};
-use crate::script::Step::{Baton, CleanUp, Cluster, Expect, In, Measure, Move, Shell, Write};
+use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{NewPrimary, PrimaryOn, Prints, Says, Whole};
+use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, In, Measure, Move, Shell, Steps, Write};
 use crate::script::Who::{Primary, Replica};
 
 /// The data, on a disk in memory with little room left.
@@ -33,6 +33,32 @@ const DISK_READ_ONLY: Words = both(
      -e trace=fsync,fdatasync,pwrite64,write,ftruncate,fallocate \
      -e inject=fsync,fdatasync,pwrite64,write,ftruncate,fallocate:error=EROFS >/dev/null 2>&1 &)",
 );
+
+const NOTE_SERVER: Words = both("pgrep --exact 'mariadbd|mysqld' >/tmp/server.pid");
+const SERVES_READS: Words = both(
+    "kill -0 $(cat /tmp/server.pid) && timeout 10 $(command -v mariadb || command -v mysql) -e 'SHOW TABLES FROM app'",
+);
+/// Ends with the replica as primary.
+const BOTH_ONTO_SMALL_DISKS: Step = Steps(&[
+    Baton(Replica, "standby {replica} --yes"),
+    Shell(Replica, ONTO_SMALL_DISK),
+    Expect(Prints(
+        Replica,
+        "baton doctor",
+        &[both("no room for an automatic rebuild")],
+    )),
+    Shell(Replica, ENLARGE_DISK),
+    Baton(Replica, "unstandby {replica}"),
+    Expect(Whole),
+    Baton(Primary, "standby {primary} --yes"),
+    Expect(PrimaryOn(Replica)),
+    Shell(Primary, ONTO_SMALL_DISK),
+    Shell(Primary, ENLARGE_DISK),
+    Baton(Primary, "unstandby {primary}"),
+    Expect(Whole),
+]);
+const KEEP_OLD_DATA: Words = both("cd /var/lib/mysql && install -d -o mysql .baton .baton/automatic .baton/old");
+const DELETE_OLD_DATA: Words = both("rm -rf /var/lib/mysql/.baton /var/lib/mysql/*.kept-*");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -66,6 +92,52 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                     Baton(Replica, "rebuild {replica} --yes"),
                 ],
             ),
+        ],
+    },
+    Scenario {
+        name: "both-disks-full",
+        story: "both disks fill together: the servers keep serving reads, and commits continue once there is space",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            CleanUp,
+            Shell(Primary, DELETE_OLD_DATA),
+            Shell(Replica, DELETE_OLD_DATA),
+            BOTH_ONTO_SMALL_DISKS,
+            Shell(Replica, KEEP_OLD_DATA),
+            Shell(Primary, NOTE_SERVER),
+            Shell(Replica, NOTE_SERVER),
+            Shell(
+                Replica,
+                both(
+                    "ssh {primary} 'cat /dev/zero >/var/lib/mysql/filler' & cat /dev/zero >/var/lib/mysql/filler; wait",
+                ),
+            ),
+            Write(30),
+            Shell(Primary, SERVES_READS),
+            Shell(Replica, SERVES_READS),
+            Expect(Prints(
+                Primary,
+                "baton status",
+                &[
+                    both("commits are blocked"),
+                    both("kept in /var/lib/mysql/.baton/old"),
+                    both("exit status 2"),
+                ],
+            )),
+            Shell(Replica, both("! test -e /var/lib/mysql/.baton/automatic")),
+            Shell(Replica, MAKE_ROOM),
+            Shell(Primary, MAKE_ROOM),
+            Expect(PrimaryOn(Replica)),
+            Expect(Whole),
+            Baton(Primary, "standby {primary} --yes"),
+            Shell(Primary, BACK_TO_OLD_DISK),
+            Baton(Primary, "rebuild {primary} --yes --discard-old"),
+            Expect(Whole),
+            Baton(Replica, "standby {replica} --yes"),
+            Expect(PrimaryOn(Primary)),
+            Shell(Replica, BACK_TO_OLD_DISK),
+            Baton(Replica, "rebuild {replica} --yes --discard-old"),
         ],
     },
     Scenario {

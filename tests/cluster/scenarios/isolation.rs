@@ -1,11 +1,14 @@
 //! A node loses its network, and still reaches the fence device or Corosync. A node that reaches the gateway serves.
 
-use lab::Fault::{Cut, PowerOff};
+use lab::Fault::{Cut, PowerOff, PowerOn};
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, Scenario, release, test};
-use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Prints, Says};
-use crate::script::Step::{CleanUp, Expect, Hit, Inside, Measure, Shell, Write};
+use super::{
+    DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release,
+    test,
+};
+use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Off, PrimaryOn, Prints, Says};
+use crate::script::Step::{Baton, CleanUp, Expect, Hit, Inside, Measure, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
 /// Until the node boots.
@@ -39,6 +42,24 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         runs: &[test(MARIADB, 2), release(MYSQL_8_0, 2), release(DEBIAN_12, 2)],
         bound: 10,
         script: &[Hit(Primary, Cut), Expect(NewPrimary)],
+    },
+    Scenario {
+        name: "pair-asynchronous-primary-isolated",
+        story: "a primary without a replica loses its network for a while: it survives, because its peer could not take over",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 20,
+        script: &[
+            FENCED_NODES_STAY_OFF,
+            Baton(Replica, "standby {replica} --yes"),
+            Expect(Prints(Replica, "baton status", &[both("fallen back to asynchronous")])),
+            Shell(Primary, RECEIVE_NOTHING),
+            Expect(Off(Replica)),
+            Shell(Primary, both("nft delete table inet deaf")),
+            Expect(PrimaryOn(Primary)),
+            FENCED_NODES_REBOOT,
+            Hit(Replica, PowerOn),
+            Expect(Prints(Primary, "baton unstandby {replica}", &[both("exit status 0")])),
+        ],
     },
     Scenario {
         name: "pair-primary-receives-nothing",

@@ -14,6 +14,7 @@ mod by_hand;
 mod commands;
 mod crash;
 mod daemons;
+mod damage;
 mod demotion;
 mod disk;
 mod doctor;
@@ -35,8 +36,10 @@ mod partition;
 mod preference;
 mod purged;
 mod rebuild;
+mod receiver;
 mod reload;
 mod restart;
+mod restraint;
 mod status;
 mod timing;
 mod tls;
@@ -102,6 +105,8 @@ impl Scenario {
             "doctor" | "rows-compared" => false,
             // These scripts log in while commits wait, which the workload's account changes prevent on MySQL.
             "ten-crashes" | "replica-ahead-after-crash" => false,
+            // Their disks, packets and copy rates are too small for it.
+            "both-disks-full" | "receiver-fails" | "rebuild-canceled" | "self-healing-canceled" => false,
             // It adds rows outside the binary log, and the workload has a size parameter instead.
             "pair-rebuild-of-2-gb" => false,
             // These give up commits on purpose, so their clients pause during all faults.
@@ -156,6 +161,9 @@ const TOPICS: &[&[Scenario]] = &[
     voter::SCENARIOS,
     verify::SCENARIOS,
     healing::SCENARIOS,
+    damage::SCENARIOS,
+    receiver::SCENARIOS,
+    restraint::SCENARIOS,
     preference::SCENARIOS,
     preference::WITH_NEWER_SERVER,
     backup::SCENARIOS,

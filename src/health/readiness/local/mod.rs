@@ -11,10 +11,13 @@ use std::time::Duration;
 use super::address::ip;
 use super::finding::Finding;
 use super::{events, fencing_levels};
+use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::context::{ClusterContext, is_address};
 use crate::mysql::admin::inspect::{self, Host};
 use crate::mysql::admin::overview::Hook;
+use crate::mysql::heals_itself;
+use crate::mysql::reseed::{OldData, Space};
 use crate::platform::distribution::Distribution;
 use crate::platform::hosts;
 use crate::platform::network_config::{self, AT_BOOT};
@@ -67,6 +70,7 @@ pub(crate) fn check(context: &ClusterContext) -> Vec<Finding> {
         found.extend(host.hooks.iter().filter_map(|(hook, path)| unusable_hook(*hook, path)));
         found.extend(required_database_unit());
         found.extend(tuning::check(context));
+        found.extend(no_room_to_rebuild(context, &host.datadir));
         places.insert(0, host.datadir);
     }
     found.extend(disks(&places));
@@ -77,6 +81,21 @@ pub(crate) fn check(context: &ClusterContext) -> Vec<Finding> {
     found.extend(cloud::check(context));
     found.extend(fencing_levels::silent_reference(&context.configuration));
     found.into_iter().map(|finding| finding.on(&context.own_name)).collect()
+}
+
+fn no_room_to_rebuild(context: &ClusterContext, datadir: &Path) -> Option<Finding> {
+    if !heals_itself(&context.resource) || context.topology() != Topology::SinglePrimary {
+        return None;
+    }
+    let space = Space::measure(&context.resource, &context.own_name, OldData::KeepUntilNextTime).ok()?;
+    let text = format!(
+        "there is no room for an automatic rebuild, so after a crash this node may wait for an administrator: {} has {} MiB \
+         available, and a second copy of the tables and binary logs needs {} MiB. Enlarge its file system",
+        datadir.display(),
+        space.free >> 20,
+        space.needed_unattended() >> 20
+    );
+    (space.free <= space.needed_unattended()).then(|| Finding::degraded(Code::NoRoomToRebuild, text))
 }
 
 fn unusable_hook(hook: Hook, path: &Path) -> Option<Finding> {

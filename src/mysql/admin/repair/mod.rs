@@ -36,6 +36,7 @@ use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 pub(crate) use errant::Errant;
+pub(crate) use surplus::Past;
 
 /// How long a server may take for an answer.
 const ASK: Duration = Duration::from_secs(5);
@@ -122,6 +123,10 @@ impl Replica {
             text.contains(&table.quoted()) || text.contains(&format!(" {}.{};", table.schema, table.name))
         });
         Ok(found.iter().map(tables::Table::quoted).collect())
+    }
+
+    pub(crate) fn responds(&self) -> bool {
+        self.observe().is_ok()
     }
 
     fn observe(&self) -> Result<Server> {

@@ -6,11 +6,22 @@ use std::path::{Path, PathBuf};
 use super::{ASK, Replica};
 use crate::error::Result;
 use crate::mysql::agent::host::directory;
-use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, compare, judge, was_succeeded};
+use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, compare, is_covered, judge, was_succeeded};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::{binlog_copy, log_events, log_files, observe};
 use crate::mysql::state::Record;
 use crate::sys::clock;
+
+/// What this node's record says, also while its server is down.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Past {
+    /// See [`was_succeeded`].
+    pub(crate) was_succeeded: bool,
+    /// See [`is_covered`].
+    pub(crate) is_covered: bool,
+    /// It has skipped transactions, and not because of errant ones.
+    pub(crate) has_unrelated_skip: bool,
+}
 
 impl Replica {
     /// None if that may include committed changes, or cannot be read. Uncommitted transactions are archived.
@@ -50,11 +61,14 @@ impl Replica {
         Ok(surplus)
     }
 
-    /// Whether this node is a former primary that has not rejoined yet.
-    pub(crate) fn was_succeeded(&self) -> Result<bool> {
+    pub(crate) fn past(&self) -> Result<Past> {
         let host = self.host()?;
-        let record = host.record()?;
-        Ok(host.epoch()?.is_some_and(|epoch| was_succeeded(&record, &epoch)))
+        let (record, epoch) = (host.record()?, host.epoch()?);
+        Ok(Past {
+            was_succeeded: epoch.as_ref().is_some_and(|epoch| was_succeeded(&record, epoch)),
+            is_covered: epoch.as_ref().is_some_and(|epoch| is_covered(&record, epoch)),
+            has_unrelated_skip: record.skipped.is_some_and(|cause| !cause.contains("errant")),
+        })
     }
 
     /// The binary logs up to the end of the process that was promoted, and how that has ended.

@@ -29,6 +29,7 @@ use crate::mysql::state::Condition;
 use crate::ocf::env::Context;
 pub(crate) use attributes::UnreadableAttribute;
 pub(crate) use cluster::fact;
+pub(crate) use notices::report_attribute;
 pub(crate) use store::directory;
 
 pub(crate) struct Host<'a> {

@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::mysql::dialect::{events, is_denied};
 use crate::mysql::node::{LocalServer, Store};
 use crate::mysql::server::{disk, outdated};
-use crate::mysql::state::{Event, EventStatus, Liveness, Notices, Role, StoppedEvent};
+use crate::mysql::state::{Event, EventStatus, Liveness, NodeReport, Notices, Role, StoppedEvent};
 use crate::ocf::log;
 use crate::sys::files;
 
@@ -16,6 +16,11 @@ use crate::sys::files;
 const NOTICES: &str = "notices";
 /// How many stopped events are named.
 const NAMED: usize = 5;
+
+/// The private attribute with a [`NodeReport`].
+pub(crate) fn report_attribute(resource: &str) -> String {
+    super::fact(resource, "report")
+}
 
 impl Host<'_> {
     /// Called by each monitor that finds the server working in this role.
@@ -53,6 +58,14 @@ impl Host<'_> {
     /// What each node published last.
     pub(crate) fn notices(&self) -> Result<BTreeMap<String, Notices>> {
         Ok(self.attributes(&self.fact(NOTICES))?.into_iter().collect())
+    }
+
+    /// The reports of the nodes on which `baton maintain` runs.
+    pub(crate) fn node_reports(&self) -> Result<BTreeMap<String, NodeReport>> {
+        Ok(self
+            .attributes(&report_attribute(self.instance()))?
+            .into_iter()
+            .collect())
     }
 
     fn check_events(&self, scheduled: Result<Vec<Event>>) -> Notices {

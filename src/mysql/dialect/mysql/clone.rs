@@ -28,6 +28,15 @@ pub(crate) fn is_loaded(connection: &mut Connection) -> Result<bool> {
     Ok(!connection.rows(active)?.is_empty())
 }
 
+/// The tables with stored rows that the plugin does not copy.
+pub(crate) fn tables_left_empty(connection: &mut Connection) -> Result<Vec<String>> {
+    let rows = connection.rows(
+        "SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME, ' (', ENGINE, ')') AS name FROM information_schema.TABLES \
+         WHERE ENGINE IN ('MyISAM', 'MRG_MYISAM', 'ARCHIVE', 'CSV') AND TABLE_SCHEMA <> 'mysql' LIMIT 10",
+    )?;
+    rows.iter().map(|row| Ok(row.text(&["name"])?.to_owned())).collect()
+}
+
 /// The settings that must be those of the server whose data are fetched, as options.
 pub(crate) fn settings(connection: &mut Connection) -> Result<Vec<String>> {
     const SAME: [&str; 5] = [

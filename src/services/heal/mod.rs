@@ -1,14 +1,19 @@
 //! `self_heal=true`: each node does for itself what `baton status` would ask of an administrator, where that cannot lose data.
 
 mod data;
+mod decide;
 mod failures;
 
 use std::time::Duration;
 
+use super::report::Publisher;
 use crate::context::ClusterContext;
 use crate::error::Result;
+use crate::mysql::admin::activity;
+use crate::mysql::admin::overview::NodeReport;
 use crate::mysql::repairs::{self, Action};
 use crate::output;
+use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
 #[derive(Default)]
@@ -23,33 +28,51 @@ impl Healer {
         self.failures.is_empty() && !self.data.is_suspect
     }
 
-    /// Called every few seconds. Returns when a rebuild has ended.
-    pub(crate) fn step(&mut self, context: &mut ClusterContext) -> Result<()> {
+    /// Called every few seconds. Adds to the report what it waits for. Returns when a rebuild has ended.
+    pub(crate) fn step(
+        &mut self,
+        context: &mut ClusterContext,
+        report: &mut NodeReport,
+        publisher: &mut Publisher,
+    ) -> Result<()> {
         let Ok(status) = context.status() else { return Ok(()) };
         // A failover and an administrator's maintenance come first.
         let is_calm = status.quorum && !status.nodes.iter().any(|node| node.unclean);
         if !is_calm || context.require_service(&context.own_name).is_err() || context.has_left(&context.own_name) {
             return Ok(());
         }
-        let cleared = self.failures.step(context);
-        cleared.and(self.data.step(context))
+        let (id, node) = (&context.resource.id, &context.own_name);
+        if context.start_failure(node).is_some() && !context.runs_on(id, node) && context.is_ready(node) {
+            report.waiting = activity::manual_work(&context.resource, node)?;
+        }
+        let cleared = self.failures.step(context, report);
+        // Damage that fails a start must do so twice: the files may have been half restored the first time.
+        if report.waiting.is_some()
+            || self.failures.awaits_retry(id) && context.start_failure(node).is_some() && context.is_ready(node)
+        {
+            return cleared;
+        }
+        cleared.and(self.data.step(context, report, publisher))
     }
 }
 
 /// Growing pauses between the attempts at one problem.
-struct Pauses {
+struct Backoff {
     length: Duration,
     next: Deadline,
+    /// The same in seconds since 1970.
+    ends_at: i64,
 }
 
-impl Pauses {
-    const SHORTEST: Duration = Duration::from_secs(10);
-    const LONGEST: Duration = Duration::from_secs(30 * 60);
+impl Backoff {
+    const MIN: Duration = Duration::from_secs(10);
+    const MAX: Duration = Duration::from_secs(30 * 60);
 
-    fn first_after(delay: Duration) -> Pauses {
-        Pauses {
-            length: Pauses::SHORTEST,
+    fn first_after(delay: Duration) -> Backoff {
+        Backoff {
+            length: Backoff::MIN,
             next: Deadline::after(delay),
+            ends_at: clock::unix_seconds() + delay.as_secs().cast_signed(),
         }
     }
 
@@ -58,12 +81,14 @@ impl Pauses {
     }
 
     fn begin_next(&mut self) {
-        self.next = Deadline::after(self.length);
-        self.length = (2 * self.length).min(Pauses::LONGEST);
+        *self = Backoff {
+            length: (2 * self.length).min(Backoff::MAX),
+            ..Backoff::first_after(self.length)
+        };
     }
 }
 
-fn report(context: &ClusterContext, action: Action, description: String) -> Result<()> {
+fn record(context: &ClusterContext, action: Action, description: String) -> Result<()> {
     output::say(&output::printable(&format!("{}: {description}", context.resource.id)));
     repairs::record(
         &context.tools,
@@ -80,7 +105,7 @@ mod tests {
 
     #[test]
     fn pauses_double_up_to_half_an_hour() {
-        let mut pauses = Pauses::first_after(Duration::ZERO);
+        let mut pauses = Backoff::first_after(Duration::ZERO);
         assert!(pauses.is_over());
         let lengths = [(); 10].map(|()| {
             let length = pauses.length.as_secs();

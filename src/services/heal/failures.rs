@@ -5,13 +5,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Pauses, report};
+use super::decide::{Failed, keeps_failure};
+use super::{Backoff, record};
 use crate::cluster::Cluster;
 use crate::cluster::topology::Topology;
-use crate::context::ClusterContext;
+use crate::context::{ClusterContext, is_address};
 use crate::error::Result;
 use crate::fence_device::FenceDevice;
 use crate::health::healing::{has_recovered, may_clear};
+use crate::health::readers;
+use crate::mysql::admin::overview::NodeReport;
 use crate::mysql::dual_primary::incidents;
 use crate::mysql::history;
 use crate::mysql::repairs::Action;
@@ -33,7 +36,9 @@ struct Case {
     operation: String,
     first_seen: i64,
     cleanups: u32,
-    pauses: Pauses,
+    /// The failure has not been seen since the last cleanup.
+    is_retrying: bool,
+    backoff: Backoff,
 }
 
 impl Failures {
@@ -41,41 +46,99 @@ impl Failures {
         self.0.is_empty()
     }
 
-    pub(super) fn step(&mut self, context: &ClusterContext) -> Result<()> {
+    /// Whether a failed start of this resource has not been retried yet, or is being retried now.
+    pub(super) fn awaits_retry(&self, id: &str) -> bool {
+        self.0
+            .get(id)
+            .is_some_and(|case| case.operation == "start" && (case.cleanups == 0 || case.is_retrying))
+    }
+
+    pub(super) fn step(&mut self, context: &ClusterContext, report: &mut NodeReport) -> Result<()> {
         let node = &context.own_name;
-        let mut failed = Vec::new();
+        // A failed start takes precedence over other failures of its resource.
+        let mut failed = BTreeMap::new();
         for failure in context.status()?.failures.iter().filter(|it| it.node == *node) {
-            let id = &failure.resource;
-            let case = self.0.entry(id.clone()).or_insert_with(|| Case {
-                operation: failure.operation.clone(),
-                first_seen: context.observed_at,
-                cleanups: 0,
-                pauses: Pauses::first_after(RECOVERY),
-            });
-            if failure.operation == "start" {
-                case.operation.clone_from(&failure.operation);
-            }
-            failed.push(id.clone());
-            if case.pauses.is_over() && may_clear(context, id) {
-                case.pauses.begin_next();
-                if would_hide_failure(context, id) {
-                    eprintln!("the failure of {id} stays until that fence device has worked on {node}");
-                    continue;
-                }
-                // A cleanup that times out may still take effect.
-                case.cleanups += 1;
-                clear(context, id)?;
+            if failure.operation == "start" || !failed.contains_key(&failure.resource) {
+                failed.insert(&failure.resource, &failure.operation);
             }
         }
-        let mut over: Vec<String> = self.0.keys().cloned().collect();
-        over.retain(|id| !failed.contains(id) && has_recovered(context, id));
+        for (&id, &operation) in &failed {
+            let case = self.0.entry(id.clone()).or_insert_with(|| Case {
+                operation: operation.clone(),
+                first_seen: context.observed_at,
+                cleanups: 0,
+                is_retrying: false,
+                backoff: Backoff::first_after(RECOVERY),
+            });
+            if operation == "start" {
+                case.operation.clone_from(operation);
+            }
+            // The pause counts from the end of an attempt, which may have taken minutes.
+            if std::mem::take(&mut case.is_retrying) {
+                case.backoff.begin_next();
+            }
+            let kind = classify(context, report, (id, operation), case.cleanups);
+            if !may_clear(context, id) || keeps_failure(kind) {
+                continue;
+            }
+            if matches!(kind, Failed::ServerStart { .. }) {
+                report.next_start = Some(case.backoff.ends_at);
+            }
+            if !case.backoff.is_over() {
+                continue;
+            }
+            case.is_retrying = true;
+            if would_hide_failure(context, id) {
+                eprintln!("the failure of {id} stays until that fence device has worked on {node}");
+                continue;
+            }
+            // A cleanup that times out may still take effect.
+            case.cleanups += 1;
+            clear(context, id)?;
+        }
+        let mut over = Vec::new();
+        for (id, case) in &self.0 {
+            let is_untried = case.is_retrying && case.operation == "start" && is_displaced_address(context, id);
+            if !failed.contains_key(id) && has_recovered(context, id) && !is_untried {
+                over.push(id.clone());
+            }
+        }
         for (id, case) in over.iter().filter_map(|id| self.0.remove_entry(id)) {
-            if case.cleanups > 0 && !is_in_history(context, &id, &case) {
-                report(context, Action::FailureCleared, case.describe(&id))?;
+            if case.is_retrying && case.cleanups > 0 && !is_in_history(context, &id, &case) {
+                record(context, Action::FailureCleared, case.describe(&id))?;
             }
         }
         Ok(())
     }
+}
+
+fn classify(context: &ClusterContext, report: &NodeReport, (id, operation): (&str, &str), retries: u32) -> Failed {
+    let is_database = id == context.resource.id;
+    if is_database && operation == "start" {
+        Failed::ServerStart {
+            has_manual_work: report.waiting.is_some(),
+        }
+    } else if is_database {
+        Failed::Server {
+            keeps_aborting: report.keeps_aborting(),
+        }
+    } else if operation != "start" || !is_displaced_address(context, id) {
+        Failed::Other
+    } else if readers::addresses(context).iter().any(|it| it.id == id) {
+        Failed::DisplacedReaderAddress { retries }
+    } else {
+        Failed::DisplacedAddress
+    }
+}
+
+/// Whether this is a virtual IP that runs on another node.
+fn is_displaced_address(context: &ClusterContext, id: &str) -> bool {
+    let is_address = context
+        .configuration
+        .resources()
+        .iter()
+        .any(|it| it.id == id && is_address(it));
+    is_address && has_recovered(context, id) && !context.runs_on(id, &context.own_name)
 }
 
 /// A cleanup retries nothing here if a fence device has moved to another node. The device must first work on this one.

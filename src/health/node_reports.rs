@@ -1,0 +1,78 @@
+//! The problems that each node's `baton maintain` reports: corrupt files, repeated crashes, and repairs that wait.
+
+use super::problems::Problem;
+use crate::code::Code;
+use crate::context::ClusterContext;
+use crate::mysql::admin::overview::{CRASH_WINDOW_MINUTES, FileDamage, Member, Overview, REPEATED_CRASHES};
+
+pub(super) fn causes(context: &ClusterContext, overview: &Overview) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for member in overview.members.iter().filter(|it| !it.has(Code::SelfHealing)) {
+        if let Some(damage) = member.damage() {
+            found.push(corruption(context, overview, &member.node, damage));
+        }
+        if member.report.as_ref().is_some_and(|it| it.keeps_aborting()) {
+            found.extend(crashes(member));
+        }
+    }
+    found
+}
+
+fn corruption(context: &ClusterContext, overview: &Overview, node: &str, damage: &FileDamage) -> Problem {
+    let has_good_copy = overview
+        .members
+        .iter()
+        .any(|it| it.silence().is_none() && it.damage().is_none());
+    let (advice, next) = if !has_good_copy {
+        (
+            "No running server has an undamaged copy: start one, or restore from a backup:",
+            "baton backup".to_owned(),
+        )
+    } else if context.needs_switchover(node) {
+        (
+            "Move the primary away, then replace this node's data:",
+            format!("baton switchover\nbaton rebuild {node}"),
+        )
+    } else {
+        ("To replace this node's data:", format!("baton rebuild {node}"))
+    };
+    let text = format!("{} on this node: {}. {advice}", damage.subject(), damage.message);
+    Problem::on(node, text, Some(next)).coded(Code::CorruptFiles)
+}
+
+/// A problem if the server aborts by itself, and otherwise a notice.
+pub(super) fn crashes(member: &Member) -> Option<Problem> {
+    let (node, report) = (&member.node, member.report.as_ref()?);
+    let (cause, next) = match &report.crash_message {
+        Some(message) => (
+            format!("{message}. Its error log has the details. If its data is the cause:"),
+            format!("baton rebuild {node}"),
+        ),
+        None => (
+            "it was killed, by the kernel for lack of memory, by its agent after a hang, or by a person. Run there:"
+                .to_owned(),
+            "journalctl --since=-10min --grep 'Out of memory|killing'".to_owned(),
+        ),
+    };
+    let text = format!(
+        "the server has crashed {} times in {CRASH_WINDOW_MINUTES} minutes: {cause}",
+        report.crashes
+    );
+    (report.crashes >= REPEATED_CRASHES).then(|| Problem::on(node, text, Some(next)).coded(Code::RepeatedCrashes))
+}
+
+/// A report may be some seconds older than the `known` problems.
+pub(super) fn waits(overview: &Overview, known: &[Problem]) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for member in &overview.members {
+        if let Some(why) = member.report.as_ref().and_then(|it| it.waiting.as_ref())
+            && known.iter().any(|it| it.node.as_ref() == Some(&member.node))
+        {
+            found.push(
+                Problem::on(&member.node, format!("self-healing is waiting: {why}"), None)
+                    .coded(Code::SelfHealingWaits),
+            );
+        }
+    }
+    found
+}

@@ -1,0 +1,188 @@
+//! Follows the server's error log, which is the only place where it reports most damage to its files.
+
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use crate::sys::files;
+
+/// Of a log that grows faster than it is read, only so many of the newest bytes are read.
+const MAX_BACKLOG: u64 = 16 << 20;
+
+/// Errors that show damage, each by its start and a later part. The start matters because other errors quote rows and statements.
+const DAMAGE: [(&str, &str); 16] = [
+    ("Failed to read page ", ""),
+    ("File '", "' is corrupted"),
+    ("Database page corruption on disk", ""),
+    ("Space id and page n", ""),
+    ("Inconsistent tablespace ID", ""),
+    ("Tablespace id is ", "in the data dictionary"),
+    ("Trying to read ", "outside the bounds"),
+    ("Trying to access page number ", "outside the tablespace bounds"),
+    ("Cannot open datafile for read-only", "OS error: 71"),
+    ("Could not find a valid tablespace file", ""),
+    ("Flagged corruption of ", ""),
+    ("Corrupted page ", ""),
+    ("Page [page id", "is in the future"),
+    ("Incorrect information in file", ".frm"),
+    ("Table '", "repair failed"),
+    ("Couldn't repair table", ""),
+];
+/// Errors that show damage if the start fails.
+const STARTUP_DAMAGE: [(&str, &str); 14] = [
+    ("Plugin initialization aborted", "corrupt"),
+    ("The ", "is of a different size"),
+    ("Failed to open the undo tablespace", ""),
+    ("Invalid redo log ", ""),
+    ("Missing ", "redo log file"),
+    ("Missing FILE_CHECKPOINT", ""),
+    ("No valid checkpoint", ""),
+    ("File ", "ib_logfile0 was not found"),
+    ("Neither found #innodb_redo", ""),
+    ("Got error '", "aria control file"),
+    ("Aria recovery failed", ""),
+    ("Fatal error: Can't open and lock privilege tables", ""),
+    ("Can't init tc log", ""),
+    ("Found ", "prepared transactions"),
+];
+/// Causes of those errors that new data would not remove.
+const HOST_FAULTS: [&str; 7] = [
+    "Permission denied",
+    "access rights",
+    "No space left",
+    "Read-only file",
+    "exclusive lock",
+    "Too many open",
+    "decrypt",
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Event {
+    Starting,
+    Ready,
+    ShuttingDown,
+    /// A failed assertion, or a signal that the server could still report.
+    Abort,
+    Damage,
+    StartupDamage,
+    HostFault,
+}
+
+/// The event in a line, and its message.
+pub(crate) fn parse(line: &str) -> Option<(Event, &str)> {
+    let level = ["[ERROR]", "[Note]", "[System]", "[Warning]"]
+        .into_iter()
+        .filter_map(|it| Some((line.find(it)?, it)))
+        .min();
+    let mut message = level.map_or(line, |(at, _)| &line[at..]).trim();
+    while let Some((word, rest)) = message.split_once(' ')
+        && (word.starts_with('[') || ["InnoDB:", "mariadbd:", "mysqld:"].iter().any(|it| word.ends_with(it)))
+    {
+        message = rest;
+    }
+    let matches = |(start, part): &(&str, &str)| message.starts_with(start) && message.contains(part);
+    let event = match level.map(|(_, level)| level) {
+        Some("[ERROR]") | None if message.contains("d got signal ") || message.contains("Assertion failure") => {
+            Event::Abort
+        }
+        Some("[ERROR]") if HOST_FAULTS.iter().any(|it| message.contains(it)) => Event::HostFault,
+        // The files of an interrupted ALTER TABLE have no rows that matter.
+        Some("[ERROR]") if DAMAGE.iter().any(matches) && !message.contains("#sql") => Event::Damage,
+        Some("[ERROR]") if STARTUP_DAMAGE.iter().any(matches) => Event::StartupDamage,
+        Some("[Note]" | "[System]") if message.contains(" as process ") => Event::Starting,
+        Some("[Note]" | "[System]") if message.starts_with("ready for connections") => Event::Ready,
+        Some("[Note]" | "[System]")
+            if message.contains("Normal shutdown") || message.starts_with("Received SHUTDOWN") =>
+        {
+            Event::ShuttingDown
+        }
+        _ => return None,
+    };
+    Some((event, message))
+}
+
+/// How far the log has been read.
+#[derive(Default)]
+pub(crate) struct Cursor {
+    inode: u64,
+    offset: u64,
+}
+
+impl Cursor {
+    pub(crate) fn at_end(path: &Path) -> Cursor {
+        let end = path.symlink_metadata().map(|it| Cursor {
+            inode: it.ino(),
+            offset: it.len(),
+        });
+        end.unwrap_or_default()
+    }
+
+    /// Calls `each` for every new line. A rotated log is read from its start.
+    pub(crate) fn advance(&mut self, path: &Path, mut each: impl FnMut(&str)) -> std::io::Result<()> {
+        let mut file = files::open_regular(path)?;
+        let metadata = file.metadata()?;
+        if metadata.ino() != self.inode || metadata.len() < self.offset {
+            (self.inode, self.offset) = (metadata.ino(), 0);
+        }
+        self.offset = file.seek(SeekFrom::Start(
+            self.offset.max(metadata.len().saturating_sub(MAX_BACKLOG)),
+        ))?;
+        let (mut reader, mut line) = (BufReader::new(file.take(MAX_BACKLOG)), Vec::new());
+        while reader.read_until(b'\n', &mut line)? > 0 && line.ends_with(b"\n") {
+            self.offset += line.len() as u64;
+            each(&String::from_utf8_lossy(&line));
+            line.clear();
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn damage_is_told_from_quoted_rows_and_from_ordinary_crash_recovery() {
+        for (line, expected) in [
+            ("[ERROR] InnoDB: File './app/t.ibd' is corrupted", Some(Event::Damage)),
+            (
+                "[ERROR] [MY-012095] [InnoDB] [FATAL] Tablespace id is 2 in the data dictionary but",
+                Some(Event::Damage),
+            ),
+            (
+                "[ERROR] mariadbd: Incorrect information in file: './app/t.frm'",
+                Some(Event::Damage),
+            ),
+            (
+                "[ERROR] [MY-010041] [Server] Can't init tc log",
+                Some(Event::StartupDamage),
+            ),
+            ("UTC - mysqld got signal 6 ;", Some(Event::Abort)),
+            ("[Note] /usr/sbin/mariadbd: ready for connections.", Some(Event::Ready)),
+            ("[System] [MY-011323] [Server] X Plugin ready for connections.", None),
+            ("[ERROR] Slave SQL: Duplicate entry 'Failed to read page 1'", None),
+            ("[Warning] Access denied for user '[ERROR] Failed to read page 1'", None),
+            (
+                "[ERROR] mariadbd: Table './app/m' is marked as crashed and should be repaired",
+                None,
+            ),
+        ] {
+            assert_eq!(
+                parse(&format!("2026-01-02  3:04:05 0 {line}\n")).map(|it| it.0),
+                expected,
+                "{line}"
+            );
+        }
+    }
+
+    #[test]
+    fn each_complete_line_is_read_once_even_after_a_rotation() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let (mut cursor, mut read) = (Cursor::at_end(file.path()), String::new());
+        for text in ["one\ntw", "one\ntwo\n", "new\n"] {
+            std::fs::write(file.path(), text).unwrap();
+            cursor.advance(file.path(), |line| read += line).unwrap();
+        }
+        assert_eq!(read, "one\ntwo\nnew\n");
+    }
+}

@@ -1,0 +1,210 @@
+//! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
+
+mod execute;
+mod journal;
+mod plan;
+
+use std::time::Duration;
+
+pub(crate) use self::execute::{execute, marker, try_lock};
+pub(crate) use self::journal::Journal;
+use self::plan::Plan;
+pub(crate) use self::plan::{Request, Trigger, plan};
+use super::Answer;
+use super::standby::resume;
+use crate::context::{self, ClusterContext};
+use crate::error::{Error, Result};
+use crate::health::Health;
+use crate::mysql::reseed::{self, OldData};
+use crate::output::{self, Consent, confirm};
+use crate::remote;
+use crate::sys::deadline::Deadline;
+use crate::sys::files;
+
+/// A rebuild notices a cancellation while data arrives, and gives up on a silent donor within this time.
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(600);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// The node whose data is replaced
+    node: String,
+    /// The donor to copy from [default: a replica if possible]
+    #[arg(long, value_name = "NODE")]
+    from: Option<String>,
+    /// DELETE the current data of the node instead of keeping it, including any that no other node has
+    #[arg(long)]
+    discard_old: bool,
+    /// Copy at most so many MiB per second; 0 for no limit [default: the parameter rebuild_max_rate]
+    #[arg(long, value_name = "MIB")]
+    max_rate: Option<u64>,
+    /// Stop the running rebuild of the node, even an automatic one
+    #[arg(long, conflicts_with_all = ["from", "discard_old", "max_rate"])]
+    cancel: bool,
+    #[command(flatten)]
+    consent: Consent,
+    /// By an agent with `on_divergence=rebuild`, for its own node
+    #[arg(long, hide = true)]
+    unasked: bool,
+    /// By `baton setup`, which has checked the disk space
+    #[arg(long, hide = true, alias = "judged")]
+    for_setup: bool,
+}
+
+impl Options {
+    fn request(&self) -> Request {
+        Request {
+            trigger: if self.unasked {
+                Trigger::Divergence
+            } else {
+                Trigger::Administrator
+            },
+            donor: self.from.clone(),
+            old: self.old_data(),
+            max_rate: self.max_rate,
+        }
+    }
+
+    fn old_data(&self) -> OldData {
+        if self.discard_old {
+            OldData::Discard
+        } else if self.for_setup {
+            OldData::KeepForSetup
+        } else {
+            OldData::Keep
+        }
+    }
+}
+
+pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Health> {
+    let node = options.node.as_str();
+    context.require(node)?;
+    if let Some(from) = &options.from {
+        context.require(from)?;
+    }
+    if node != context.own_name {
+        let max_rate = options.max_rate.map(|rate| format!("--max-rate={rate}"));
+        let mut arguments = vec!["rebuild", node, "--resource", &context.resource.id];
+        arguments.extend(options.from.iter().flat_map(|from| ["--from", from]));
+        arguments.extend(options.discard_old.then_some("--discard-old"));
+        arguments.extend(options.consent.yes.then_some("--yes"));
+        arguments.extend(options.for_setup.then_some("--for-setup"));
+        arguments.extend(max_rate.as_deref());
+        arguments.extend(options.cancel.then_some("--cancel"));
+        return remote::interactive(node, &arguments);
+    }
+    if options.cancel {
+        return cancel(context);
+    }
+    match rebuild(context, options) {
+        // Nobody reads stderr then.
+        Err(error) if options.unasked => {
+            output::say(&error.to_string());
+            Ok(Health::Critical)
+        }
+        done => done,
+    }
+}
+
+fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
+    let (node, mut request) = (options.node.as_str(), options.request());
+    if options.unasked {
+        // Pacemaker kills the whole process group of an action that takes too long.
+        nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
+    }
+    let Some(_lock) = try_lock(context)? else {
+        return refuse(&format!("{node} is being rebuilt already: see baton status"));
+    };
+    context.settle()?;
+    let confirmed = match plan(context, &request)? {
+        Answer::Yes(plan) => plan,
+        Answer::No(reason) => return list_kept(context, node).and(refuse(&reason)),
+    };
+    describe(node, &confirmed, request.old);
+    context.name_others(&[node.to_owned()]);
+    if !confirm("Continue?", options.consent.yes)? {
+        return Ok(Health::Degraded);
+    }
+    // The confirmation may have taken long. The announced source stays, even if a better one has come up meanwhile.
+    context.settle()?;
+    request.donor = Some(confirmed.from.clone());
+    let plan = match plan(context, &request)? {
+        Answer::Yes(plan) if plan.is_covered_by(&confirmed) => plan,
+        Answer::Yes(_) => {
+            return refuse("The cluster state has changed in the meantime: check it and rerun the command");
+        }
+        Answer::No(reason) => return refuse(&format!("The cluster state has changed in the meantime: {reason}")),
+    };
+    if let Err(error) = execute(context, &request, &plan) {
+        if !context.is_paused(node) {
+            return Err(error);
+        }
+        let next = match reseed::is_whole(&context.resource, node) {
+            true => format!("{node} is in standby, and its previous data is unchanged: baton unstandby {node}"),
+            false => format!("{node} stays in standby and will not be promoted. To retry: baton rebuild {node}"),
+        };
+        output::say_wrapped("", &format!("{error}. {next}"));
+        return Ok(Health::Critical);
+    }
+    // Somebody may have tried to start the server meanwhile.
+    context.refresh()?;
+    let health = resume(context, node)?;
+    list_kept(context, node)?;
+    Ok(health)
+}
+
+fn cancel(context: &ClusterContext) -> Result<Health> {
+    let node = &context.own_name;
+    if try_lock(context)?.is_some() {
+        return refuse(&format!("No rebuild of {node} is running"));
+    }
+    context::note_change();
+    Journal::update(context, |journal| journal.was_canceled = true)?;
+    files::replace(&execute::cancel_file(context), b"")?;
+    output::say(&format!(
+        "Waiting for the rebuild of {node} to stop. One that has all its data already is completed."
+    ));
+    Deadline::after(CANCEL_TIMEOUT).poll("the end of the rebuild", POLL_INTERVAL, || try_lock(context))?;
+    files::remove(&execute::cancel_file(context))?;
+    output::say(&format!("No rebuild of {node} is running now: see baton status."));
+    Ok(Health::Fine)
+}
+
+fn list_kept(context: &ClusterContext, node: &str) -> Result<()> {
+    let kept = reseed::kept(&context.resource, node)?;
+    if !kept.is_empty() {
+        output::say(&format!(
+            "Previous data is kept on {node}. Delete it when you no longer need it:"
+        ));
+    }
+    for directory in kept {
+        output::say(&format!("    {}", directory.display()));
+    }
+    Ok(())
+}
+
+fn describe(node: &str, plan: &Plan, old: OldData) {
+    let say = |text: &str| output::say_wrapped("", text);
+    say(&format!(
+        "The data on {node} will be replaced with a copy from {}, which stays online.",
+        plan.from
+    ));
+    say(match old {
+        OldData::Keep => "The current data is kept in .baton/old in the data directory.",
+        OldData::KeepForSetup => "The current data is kept in .baton/before-setup-* in the data directory.",
+        OldData::KeepUntilNextTime => "The current data is kept in .baton/automatic in the data directory.",
+        OldData::Discard => "The current data is DELETED first. Anything that only this node has is LOST.",
+    });
+    if let Some(position) = &plan.own {
+        say(&format!("Only {node} has the transactions up to {position}."));
+    } else if !plan.is_known && old == OldData::Discard {
+        say(&format!(
+            "{node} could not be compared with the primary: it may have errant transactions."
+        ));
+    }
+}
+
+fn refuse(reason: &str) -> Result<Health> {
+    output::say_wrapped("", &format!("{reason}. Nothing was changed."));
+    Ok(Health::Degraded)
+}

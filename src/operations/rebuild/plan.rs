@@ -1,0 +1,285 @@
+//! Whether this node may be rebuilt, and from which donor. Nothing is changed here.
+
+use super::journal::Journal;
+use crate::context::ClusterContext;
+use crate::error::Result;
+use crate::mysql::admin::overview::{Member, Overview, Position, Series};
+use crate::mysql::reseed::{self, OldData, Space};
+use crate::mysql::verify;
+use crate::operations::Answer;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Trigger {
+    Administrator,
+    /// `on_divergence=rebuild`.
+    Divergence,
+    SelfHealing {
+        cause: String,
+        follows_failover: bool,
+    },
+}
+
+impl Trigger {
+    pub(super) fn is_automatic(&self) -> bool {
+        *self != Trigger::Administrator
+    }
+}
+
+pub(crate) struct Request {
+    pub(crate) trigger: Trigger,
+    pub(crate) donor: Option<String>,
+    pub(crate) old: OldData,
+    /// Overrides the parameter `rebuild_max_rate`.
+    pub(crate) max_rate: Option<u64>,
+}
+
+/// What a rebuild would do.
+pub(crate) struct Plan {
+    pub(super) from: String,
+    /// Up to where only this node has transactions.
+    pub(super) own: Option<Position>,
+    /// Whether both servers could be asked for that.
+    pub(super) is_known: bool,
+}
+
+impl Plan {
+    /// Whether the confirmation of `confirmed` holds for this plan: it has the same source, and no warning that is new.
+    pub(super) fn is_covered_by(&self, confirmed: &Plan) -> bool {
+        let warnings = |plan: &Plan| (plan.own.is_some(), !plan.is_known);
+        let has_no_warning = self.own.is_none() && self.is_known;
+        self.from == confirmed.from && (has_no_warning || warnings(self) == warnings(confirmed))
+    }
+}
+
+pub(crate) fn plan(context: &ClusterContext, request: &Request) -> Result<Answer<Plan>> {
+    let node = context.own_name.as_str();
+    let overview = context.overview()?;
+    if let Some(reason) = Facts::observe(context, &overview, request)?.refusal(node, request) {
+        return Ok(Answer::No(reason));
+    }
+    let from = match donor(context, &overview, request)? {
+        Answer::Yes(from) => from,
+        Answer::No(reason) => return Ok(Answer::No(reason)),
+    };
+    // Asked after this node: what that has received since is no difference.
+    let later = context.overview()?;
+    let primary = later
+        .members
+        .iter()
+        .find(|it| it.node != node && context.is_primary(&it.node));
+    let both = overview.member(node).zip(primary);
+    let both = both.filter(|(member, primary)| member.is_comparable() && primary.is_comparable());
+    // What an interrupted rebuild has put aside, that server does not know.
+    let both = both.filter(|_| reseed::is_whole(&context.resource, node));
+    Ok(Answer::Yes(Plan {
+        from,
+        own: both.and_then(|(member, primary)| Overview::surplus(member, primary)),
+        is_known: both.is_some(),
+    }))
+}
+
+/// What may stand against a rebuild of this node, whatever the donor.
+struct Facts {
+    is_only_writable: bool,
+    is_primary: bool,
+    /// Another database whose primary the standby would stop.
+    other_primary: Option<String>,
+    /// Why its files cannot be replaced.
+    obstacle: Option<String>,
+    space: Space,
+    has_old_data: bool,
+    /// A node that is in standby, or needs a rebuild and comes first by name.
+    preceding_node: Option<String>,
+    /// See [`Journal::hold`].
+    hold: Option<String>,
+}
+
+impl Facts {
+    fn observe(context: &ClusterContext, overview: &Overview, request: &Request) -> Result<Facts> {
+        let (resource, node) = (&context.resource, &context.own_name);
+        let mut others = overview.members.iter().filter(|it| it.node != *node);
+        let preceding = others.find(|it| context.is_paused(&it.node) || it.needs_rebuild() && it.node < *node);
+        Ok(Facts {
+            is_only_writable: context.is_only_primary_of_two(node),
+            is_primary: context.needs_switchover(node),
+            other_primary: context.other_primary(node),
+            obstacle: reseed::obstacle(resource, node)?,
+            space: Space::measure(resource, node, request.old)?,
+            has_old_data: reseed::has_old(resource, node)?,
+            preceding_node: preceding.map(|it| it.node.clone()),
+            hold: match Journal::load(context) {
+                Ok(journal) => journal.hold(context.observed_at),
+                Err(error) => Some(error.to_string()),
+            },
+        })
+    }
+
+    fn refusal(self, node: &str, request: &Request) -> Option<String> {
+        if self.is_only_writable {
+            return Some(format!("{node} is the only writable node: rebuild the other one"));
+        }
+        if self.is_primary {
+            return Some(format!("{node} is primary: run `baton switchover` first"));
+        }
+        let mut needed = self.space.needed_for_copy();
+        if request.trigger.is_automatic() {
+            needed = self.space.needed_unattended();
+            if let Some(reason) = self.automatic_refusal(node, &request.trigger) {
+                return Some(reason);
+            }
+        }
+        if matches!(request.old, OldData::Keep | OldData::KeepUntilNextTime) && self.space.free <= needed {
+            return Some(format!(
+                "{node} has too little disk space to keep its current data beside the copy ({} MiB free, {} MiB needed). Free up \
+                 space, or DELETE that data, including any that no other node has: baton rebuild {node} --discard-old",
+                self.space.free >> 20,
+                needed >> 20
+            ));
+        }
+        self.obstacle
+    }
+
+    fn automatic_refusal(&self, node: &str, trigger: &Trigger) -> Option<String> {
+        if let Some(database) = &self.other_primary {
+            return Some(format!(
+                "{node} is the primary of {database}, which a rebuild would stop"
+            ));
+        }
+        if *trigger == Trigger::Divergence {
+            if let Some(other) = &self.preceding_node {
+                return Some(format!(
+                    "Waiting for {other}, which is in standby or must be rebuilt first"
+                ));
+            }
+            if self.has_old_data {
+                return Some("Data from an earlier rebuild is still kept in the data directory (see docs/rebuild.md): check it, then delete it".to_owned());
+            }
+        }
+        Some(format!(
+            "{}. Automatic rebuilds resume after: baton rebuild {node}",
+            self.hold.as_ref()?
+        ))
+    }
+}
+
+/// A replica that works, or else the primary. One whose rows may differ, or whose files are damaged, must be named in the request.
+fn donor(context: &ClusterContext, overview: &Overview, request: &Request) -> Result<Answer<String>> {
+    let (node, wanted) = (context.own_name.as_str(), request.donor.as_deref());
+    let is_primary = |name: &str| context.is_primary(name);
+    let mut able: Vec<&str> = Vec::new();
+    for member in &overview.members {
+        let works = is_primary(&member.node) || member.is_faithful() && context.topology().has_switchover();
+        if works
+            && member.node != node
+            && member.silence().is_none()
+            && wanted.is_none_or(|wanted| wanted == member.node)
+        {
+            able.push(&member.node);
+        }
+    }
+    if wanted.is_none() {
+        let compared = verify::record::Record::read(&context.configuration, &context.resource.id);
+        able.retain(|name| is_primary(name) || !compared.may_differ(name));
+    }
+    // During a rolling upgrade, a copy from another release series may be unusable.
+    let version = |name: &str| overview.member(name).and_then(Member::version);
+    let is_other_series = |name: &str| {
+        version(node)
+            .zip(version(name))
+            .and_then(|(own, its)| Series::of(own, its))
+            .is_some()
+    };
+    able.sort_by_key(|name| (is_other_series(name), is_primary(name)));
+    let mut reason = match wanted {
+        Some(wanted) => format!("{wanted} cannot be the donor for {node}: baton explain {wanted}"),
+        None => "No other node can be the donor: baton explain".to_owned(),
+    };
+    for name in able {
+        let mut obstacle = reseed::obstacle_at(&context.resource, node, name)?;
+        if let Some(damage) = overview
+            .member(name)
+            .and_then(Member::damage)
+            .filter(|_| wanted.is_none())
+        {
+            obstacle = Some(format!(
+                "On {name}, {}. To copy it nevertheless: baton rebuild {node} --from {name}",
+                damage.subject()
+            ));
+        }
+        if obstacle.is_none() && request.trigger.is_automatic() {
+            obstacle = reseed::late_failure(&context.resource, node, name)?;
+        }
+        match obstacle {
+            None => return Ok(Answer::Yes(name.to_owned())),
+            Some(obstacle) => reason = obstacle,
+        }
+    }
+    Ok(Answer::No(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_confirmation_holds_until_there_is_a_new_warning_or_another_source() {
+        let plan = |from: &str, own: Option<&str>, is_known| Plan {
+            from: from.to_owned(),
+            own: own.map(|own| Position::parse(own).unwrap()),
+            is_known,
+        };
+        let clean = plan("n1", None, true);
+        let ahead = plan("n1", Some("0-1-953"), true);
+        let unknown = plan("n1", None, false);
+        for warned in [&ahead, &unknown] {
+            assert!(clean.is_covered_by(warned) && warned.is_covered_by(warned));
+            assert!(!warned.is_covered_by(&clean));
+        }
+        assert!(!ahead.is_covered_by(&unknown) && !unknown.is_covered_by(&ahead));
+        assert!(!plan("n3", None, true).is_covered_by(&clean));
+    }
+
+    #[test]
+    fn automatic_rebuilds_have_more_conditions_than_an_administrator() {
+        let healing = Trigger::SelfHealing {
+            cause: String::new(),
+            follows_failover: false,
+        };
+        let refused = |change: fn(&mut Facts)| {
+            [Trigger::Administrator, healing.clone(), Trigger::Divergence].map(|trigger| {
+                let mut facts = Facts {
+                    is_only_writable: false,
+                    is_primary: false,
+                    other_primary: None,
+                    obstacle: None,
+                    space: Space {
+                        free: 701,
+                        tables: 500,
+                        binlogs: 150,
+                    },
+                    has_old_data: false,
+                    preceding_node: None,
+                    hold: None,
+                };
+                change(&mut facts);
+                let request = Request {
+                    trigger,
+                    donor: None,
+                    old: OldData::Keep,
+                    max_rate: None,
+                };
+                facts.refusal("n2", &request).is_some()
+            })
+        };
+        assert_eq!(refused(|_| {}), [false; 3]);
+        assert_eq!(refused(|it| it.is_primary = true), [true; 3]);
+        assert_eq!(refused(|it| it.space.free = 550), [true; 3]);
+        assert_eq!(refused(|it| it.space.free = 600), [false, true, true]);
+        assert_eq!(refused(|it| it.hold = Some(String::new())), [false, true, true]);
+        assert_eq!(
+            refused(|it| it.other_primary = Some(String::new())),
+            [false, true, true]
+        );
+        assert_eq!(refused(|it| it.has_old_data = true), [false, false, true]);
+    }
+}

@@ -1,0 +1,246 @@
+//! Repairs or rebuilds this replica, if it has nothing that a client saw committed and the primary lacks.
+
+use std::time::Duration;
+
+use super::decide::{Cause, Comparison, Diagnosis, Treatment, treatment};
+use super::{Backoff, record};
+use crate::cluster::topology::Topology;
+use crate::code::Code;
+use crate::context::{ClusterContext, Standby};
+use crate::error::{Error, Result};
+use crate::mysql::admin::overview::{Condition, Cure, FileDamage, Member, NodeReport};
+use crate::mysql::admin::repair::{Keep, Replica};
+use crate::mysql::repairs::Action;
+use crate::mysql::reseed::{self, OldData};
+use crate::mysql::{score, state_directory, verify};
+use crate::operations::Answer;
+use crate::operations::rebuild::{self, Journal, Request, Trigger};
+use crate::services::report::Publisher;
+use crate::sys::files;
+
+#[derive(Default)]
+pub(super) struct Data {
+    /// From the first attempt until the node is healthy.
+    backoff: Option<Backoff>,
+    /// Why the last attempt did not help.
+    waiting: Option<String>,
+    /// It is damaged, or its promotion score is not that of a healthy node.
+    pub(super) is_suspect: bool,
+}
+
+enum Work {
+    /// An interrupted rebuild, with its cause.
+    Resume(String),
+    Repair(Option<Condition>),
+}
+
+impl Data {
+    pub(super) fn step(
+        &mut self,
+        context: &mut ClusterContext,
+        report: &mut NodeReport,
+        publisher: &mut Publisher,
+    ) -> Result<()> {
+        let node = context.own_name.clone();
+        let is_managed = context
+            .status()?
+            .of(&context.resource.id)
+            .all(|it| it.managed && !it.blocked);
+        if context.topology() != Topology::SinglePrimary || !is_managed || !context.nodes().contains(&node) {
+            return Ok(());
+        }
+        if report.damage.is_none() {
+            delete_expired(context)?;
+        }
+        let unfinished = files::read(&rebuild::marker(context))?;
+        let is_damaged = report.damage.is_some();
+        self.is_suspect =
+            is_damaged || unfinished.is_some() || context.score(&node) < Some(score::REPLICA_LAGGING.into());
+        if !self.is_suspect {
+            *self = Data::default();
+            return forget_attempts(context);
+        }
+        let work = match unfinished {
+            Some(cause) => Some(Work::Resume(String::from_utf8_lossy(&cause).into_owned())),
+            None => find_work(context, is_damaged)?,
+        };
+        let Some(work) = work else { return Ok(()) };
+        let backoff = self.backoff.get_or_insert(Backoff::first_after(Duration::ZERO));
+        let mut result = Ok(());
+        if backoff.is_over()
+            && let Some(_lock) = rebuild::try_lock(context)?
+        {
+            publisher.publish(context, report)?;
+            result = match work {
+                Work::Resume(cause) => resume(context, cause),
+                Work::Repair(condition) => repair(context, condition.as_ref(), report.damage.as_ref()),
+            };
+            backoff.begin_next();
+            self.waiting = result.as_ref().err().map(Error::to_string);
+        }
+        report.waiting.clone_from(&self.waiting);
+        result
+    }
+}
+
+fn delete_expired(context: &ClusterContext) -> Result<()> {
+    for name in reseed::delete_expired(&context.resource, &context.own_name)? {
+        record(
+            context,
+            Action::KeptDataDeleted,
+            format!("deleted {name}, because the disk was nearly full"),
+        )?;
+    }
+    Ok(())
+}
+
+/// A broken replica has a good score for a moment after its start, so it must also have caught up.
+fn forget_attempts(context: &ClusterContext) -> Result<()> {
+    if !Journal::load(context)?.has_attempts() {
+        return Ok(());
+    }
+    let (overview, node) = (context.overview()?, &context.own_name);
+    let works = overview
+        .member(node)
+        .is_some_and(|it| it.is_faithful() && !it.is_applying());
+    if works && overview.takes_part(node) || context.is_primary(node) {
+        Journal::update(context, Journal::end_attempts)?;
+    }
+    Ok(())
+}
+
+fn find_work(context: &ClusterContext, is_damaged: bool) -> Result<Option<Work>> {
+    let node = &context.own_name;
+    if context.primary().is_none_or(|primary| primary == *node) || !context.is_ready(node) {
+        return Ok(None);
+    }
+    let overview = context.overview()?;
+    // A repair would wait for this node's long transaction, and a promotion for the repair.
+    let is_busy = |it: &Member| match it.node == *node {
+        true => it.is_applying() && it.backlog.is_some() && !is_damaged,
+        false => context.is_paused(&it.node) && it.has(Code::SelfHealing),
+    };
+    let condition = overview.member(node).and_then(|member| member.condition.clone());
+    let condition = condition.filter(|it| matches!(it.cure, Some(Cure::Rebuild | Cure::Repair)));
+    let has_work = (is_damaged || condition.is_some()) && !overview.members.iter().any(is_busy);
+    Ok(has_work.then_some(Work::Repair(condition)))
+}
+
+fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: Option<&FileDamage>) -> Result<()> {
+    let (id, node) = (&context.resource.id, &context.own_name);
+    let replica = Replica::open(&context.resource, node)?;
+    let is_damaged = damage.is_some()
+        || condition.is_some_and(|it| it.code == Code::ApplierFailed && it.cure == Some(Cure::Rebuild));
+    if !is_damaged
+        && condition.is_some_and(|it| !it.quarantined)
+        && let Some(errant) = replica.harmless_errant()?
+    {
+        if replica.remove_errant(&errant, Keep::UntilNextTime)?.is_none() {
+            return Ok(());
+        }
+        let description = format!("removed errant transactions that changed no rows ({})", errant.count());
+        return record(context, Action::ErrantRemoved, description);
+    }
+    let diagnosis = Diagnosis {
+        code: condition.map_or(Code::Other, |it| it.code),
+        is_damaged,
+        comparison: match replica.dispensable_surplus() {
+            Ok(surplus) => surplus.map_or(Comparison::MayHaveOnlyCopy, Comparison::Dispensable),
+            Err(_) if is_damaged && !replica.responds() => Comparison::ServerDown,
+            Err(error) => return Err(error),
+        },
+        past: replica.past()?,
+        rows_may_differ: verify::record::Record::read(&context.configuration, id).may_differ(node),
+    };
+    match treatment(&diagnosis) {
+        Treatment::Wait(why) => Err(Error::State(format!(
+            "{node} waits for an administrator, because {why}"
+        ))),
+        Treatment::Rebuild(cause) => {
+            let follows_failover = cause == Cause::ReceivedLate || diagnosis.past.was_succeeded && !is_damaged;
+            let trigger = Trigger::SelfHealing {
+                cause: describe(cause, id, damage),
+                follows_failover,
+            };
+            rebuild_node(
+                context,
+                trigger,
+                if is_damaged {
+                    OldData::Keep
+                } else {
+                    OldData::KeepUntilNextTime
+                },
+            )
+        }
+    }
+}
+
+fn describe(cause: Cause, resource: &str, damage: Option<&FileDamage>) -> String {
+    match cause {
+        Cause::DamagedFiles => {
+            let subject = damage.map_or("a table is corrupt".to_owned(), FileDamage::subject);
+            format!("{subject} in its previous data, which is kept in .baton/old in the data directory")
+        }
+        Cause::Uncommitted(count) => format!(
+            "its time as primary had ended with transactions that no client saw committed ({count}); they are archived in {}/archive",
+            state_directory(resource).display()
+        ),
+        Cause::ReceivedLate => {
+            "it had received transactions from the former primary that no client saw committed".to_owned()
+        }
+        Cause::HarmlessErrant(count) => format!("it had errant transactions that changed no rows ({count})"),
+        Cause::MissingBinlog => "it needed missing or purged binary logs of the primary".to_owned(),
+        Cause::IncompleteAfterCrash => "its crash had damaged its data".to_owned(),
+    }
+}
+
+/// Data that is complete is started, and judged again.
+fn resume(context: &mut ClusterContext, cause: String) -> Result<()> {
+    if reseed::is_whole(&context.resource, &context.own_name) {
+        return end_standby(context);
+    }
+    let old = if Journal::load(context)?.keeps_old_data {
+        OldData::Keep
+    } else {
+        OldData::KeepUntilNextTime
+    };
+    rebuild_node(
+        context,
+        Trigger::SelfHealing {
+            cause,
+            follows_failover: false,
+        },
+        old,
+    )
+}
+
+fn rebuild_node(context: &mut ClusterContext, trigger: Trigger, old: OldData) -> Result<()> {
+    let request = Request {
+        trigger,
+        donor: None,
+        old,
+        max_rate: None,
+    };
+    context.settle()?;
+    if context.primary().is_none() {
+        return Err(Error::State("there is no primary".to_owned()));
+    }
+    let result = match rebuild::plan(context, &request)? {
+        Answer::Yes(plan) => rebuild::execute(context, &request, &plan),
+        Answer::No(reason) => return Err(Error::State(reason)),
+    };
+    let (id, node) = (&context.resource.id, &context.own_name);
+    if result.is_ok() && context.start_failure(node).is_some() {
+        context.change("crm_resource", &["--cleanup", "--resource", id, "--node", node])?;
+    }
+    if reseed::is_whole(&context.resource, node) {
+        end_standby(context)?;
+    }
+    result
+}
+
+/// A standby that an administrator has asked for stays.
+fn end_standby(context: &ClusterContext) -> Result<()> {
+    context.end_standby_of_kind(&context.own_name, Standby::UntilShutdown)?;
+    files::remove(&rebuild::marker(context))
+}

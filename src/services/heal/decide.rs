@@ -1,0 +1,164 @@
+//! The decisions of self-healing. Nothing here does I/O.
+
+use crate::code::Code;
+use crate::mysql::admin::repair::{Past, Surplus};
+
+/// Each retry takes a reader virtual IP away from its clients.
+const MAX_READER_RETRIES: u32 = 2;
+
+/// A node's transactions, compared with the primary's.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Comparison {
+    Dispensable(Surplus),
+    MayHaveOnlyCopy,
+    ServerDown,
+}
+
+/// A replica that cannot be repaired in place.
+pub(super) struct Diagnosis {
+    /// Of its condition.
+    pub(super) code: Code,
+    pub(super) is_damaged: bool,
+    pub(super) comparison: Comparison,
+    pub(super) past: Past,
+    /// According to `baton verify`.
+    pub(super) rows_may_differ: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cause {
+    DamagedFiles,
+    Uncommitted(usize),
+    ReceivedLate,
+    HarmlessErrant(usize),
+    MissingBinlog,
+    IncompleteAfterCrash,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Treatment {
+    Rebuild(Cause),
+    /// For an administrator, and why.
+    Wait(&'static str),
+}
+
+pub(super) fn treatment(node: &Diagnosis) -> Treatment {
+    let surplus = match node.comparison {
+        Comparison::Dispensable(surplus) => surplus,
+        // Damaged data is kept until an administrator deletes it, with any errant rows.
+        Comparison::ServerDown if node.is_damaged && node.past.is_covered => Surplus::Nothing,
+        Comparison::ServerDown | Comparison::MayHaveOnlyCopy => {
+            return Treatment::Wait("it may have the only copy of some changes");
+        }
+    };
+    if node.rows_may_differ {
+        return Treatment::Wait("its rows may differ, according to the last baton verify");
+    }
+    let errant_explains = !node.past.has_unrelated_skip
+        && matches!(
+            node.code,
+            Code::ErrantTransactions | Code::Diverged | Code::ApplierFailed | Code::SkippedTransactions
+        );
+    Treatment::Rebuild(match (surplus, node.code) {
+        _ if node.is_damaged => Cause::DamagedFiles,
+        (Surplus::Uncommitted(count), _) => Cause::Uncommitted(count),
+        (Surplus::ReceivedLate, _) => Cause::ReceivedLate,
+        (Surplus::Harmless(count), _) if errant_explains => Cause::HarmlessErrant(count),
+        (_, Code::ReceiverFailed) => Cause::MissingBinlog,
+        (_, Code::DamagedTables | Code::LostOwnTransactions) if node.past.was_succeeded => Cause::IncompleteAfterCrash,
+        // Rows that were written without a binary log are a common cause of the rest.
+        _ => return Treatment::Wait("its GTIDs do not explain its problem"),
+    })
+}
+
+/// A resource with a failure on this node.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Failed {
+    ServerStart {
+        has_manual_work: bool,
+    },
+    Server {
+        keeps_aborting: bool,
+    },
+    /// A virtual IP has failed to start here, and runs on another node.
+    DisplacedAddress,
+    DisplacedReaderAddress {
+        retries: u32,
+    },
+    Other,
+}
+
+/// Whether a cleanup would disturb someone, or hide a fault without trying it again.
+pub(super) fn keeps_failure(failed: Failed) -> bool {
+    match failed {
+        Failed::ServerStart { has_manual_work } => has_manual_work,
+        Failed::Server { keeps_aborting } => keeps_aborting,
+        Failed::DisplacedAddress => true,
+        Failed::DisplacedReaderAddress { retries } => retries >= MAX_READER_RETRIES,
+        Failed::Other => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Comparison::{Dispensable, MayHaveOnlyCopy, ServerDown};
+    use super::*;
+
+    fn cause(comparison: Comparison, code: Code, change: fn(&mut Diagnosis)) -> Option<Cause> {
+        let mut node = Diagnosis {
+            code,
+            is_damaged: false,
+            comparison,
+            past: Past::default(),
+            rows_may_differ: false,
+        };
+        change(&mut node);
+        match treatment(&node) {
+            Treatment::Rebuild(cause) => Some(cause),
+            Treatment::Wait(_) => None,
+        }
+    }
+
+    #[test]
+    fn a_harmless_transaction_does_not_end_a_wait_for_another_reason() {
+        let flush = Dispensable(Surplus::Harmless(1));
+        assert_eq!(
+            cause(flush, Code::ErrantTransactions, |_| {}),
+            Some(Cause::HarmlessErrant(1))
+        );
+        assert_eq!(cause(flush, Code::LostOwnTransactions, |_| {}), None);
+        assert_eq!(
+            cause(flush, Code::ErrantTransactions, |it| it.past.has_unrelated_skip = true),
+            None
+        );
+        assert_eq!(
+            cause(flush, Code::ErrantTransactions, |it| it.rows_may_differ = true),
+            None
+        );
+    }
+
+    #[test]
+    fn damage_is_healed_only_if_the_primary_has_every_commit() {
+        let damaged = |it: &mut Diagnosis| it.is_damaged = true;
+        let covered = |it: &mut Diagnosis| (it.is_damaged, it.past.is_covered) = (true, true);
+        assert_eq!(
+            cause(Dispensable(Surplus::Nothing), Code::Other, damaged),
+            Some(Cause::DamagedFiles)
+        );
+        assert_eq!(cause(ServerDown, Code::Other, covered), Some(Cause::DamagedFiles));
+        assert_eq!(cause(ServerDown, Code::Other, damaged), None);
+        assert_eq!(cause(MayHaveOnlyCopy, Code::Other, covered), None);
+        assert_eq!(
+            cause(ServerDown, Code::ReceiverFailed, |it| it.past.is_covered = true),
+            None
+        );
+    }
+
+    #[test]
+    fn a_reader_address_is_retried_twice() {
+        assert_eq!(
+            [0, 1, 2].map(|retries| keeps_failure(Failed::DisplacedReaderAddress { retries })),
+            [false, false, true]
+        );
+    }
+}

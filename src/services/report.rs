@@ -1,0 +1,45 @@
+//! Publishes this node's [`NodeReport`] for `baton status` on all nodes.
+
+use std::time::Duration;
+
+use crate::cluster::store::encode;
+use crate::cluster::{Cluster, Tools};
+use crate::context::{self, ClusterContext, LOOK, PATIENT};
+use crate::error::Result;
+use crate::mysql::admin::overview::NodeReport;
+use crate::mysql::report_attribute;
+use crate::ocf::env::Env;
+use crate::sys::deadline::Deadline;
+
+/// Pacemaker forgets the attributes of a node that leaves, even for a moment.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(30);
+
+#[derive(Default)]
+pub(crate) struct Publisher {
+    last: Option<(NodeReport, Deadline)>,
+}
+
+impl Publisher {
+    pub(crate) fn publish(&mut self, context: &ClusterContext, report: &NodeReport) -> Result<()> {
+        if self
+            .last
+            .as_ref()
+            .is_some_and(|(last, repeat)| last == report && !repeat.expired())
+        {
+            return Ok(());
+        }
+        let (id, tools) = (&context.resource.id, context.tools.with(Deadline::after(PATIENT)));
+        Cluster::outside_action(tools, id, &context.own_name).set_private(&report_attribute(id), &encode(report)?)?;
+        self.last = Some((report.clone(), Deadline::after(REPEAT_INTERVAL)));
+        Ok(())
+    }
+}
+
+/// After the service has stopped, so that the status promises no repair.
+pub(crate) fn withdraw() -> Result<()> {
+    for id in context::database_names(LOOK) {
+        let tools = Tools::new(Env::from_process().sbin_dir(), Deadline::after(LOOK));
+        Cluster::outside_action(tools, &id, "").delete_private(&report_attribute(&id))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,15 @@
+//! Walks a directory tree.
+
+use std::fs::Metadata;
+use std::path::Path;
+
+/// Calls `each` for `path` and for everything readable below it. Follows no symbolic links.
+pub(crate) fn visit(path: &Path, each: &mut impl FnMut(&Metadata)) {
+    let Ok(metadata) = path.symlink_metadata() else { return };
+    each(&metadata);
+    if metadata.is_dir() {
+        for entry in std::fs::read_dir(path).into_iter().flatten().flatten() {
+            visit(&entry.path(), each);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! A server's files are damaged, or it keeps crashing.
+
+use lab::family::{Words, both};
+
+use super::healing::LAST_REPAIR;
+use super::rebuild::FORGET_OLD;
+use super::{
+    KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release,
+    test,
+};
+use crate::script::Expect::{CaughtUp, PrimaryOn, Prints, Whole};
+use crate::script::Step::{self, Baton, CleanUp, Expect, Shell, Sql, Steps, Type};
+use crate::script::Who::{Primary, Replica};
+
+const CREATE_TABLE: Step = Steps(&[
+    FORGET_OLD,
+    Sql(
+        Primary,
+        both(
+            "CREATE TABLE app.victim (id INT PRIMARY KEY, k INT, c TEXT); INSERT INTO app.victim \
+         WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900) SELECT i, i, REPEAT('x', 2000) FROM n",
+        ),
+    ),
+    Expect(CaughtUp(Replica)),
+]);
+const UPDATE_ROWS: Step = Sql(Primary, both("UPDATE app.victim SET k = k + 1"));
+const DROP_TABLE: Step = Sql(Primary, both("DROP TABLE app.victim"));
+/// A server repairs recently written pages from the doublewrite buffer, and reads at its start those that it had cached.
+const CORRUPT_PAGE: Step = Steps(&[
+    KEEP_REPLICA_AWAY,
+    Shell(
+        Replica,
+        both(
+            "cd /var/lib/mysql && rm -f ib_buffer_pool ./*.dblwr && dd if=/dev/urandom of=app/victim.ibd bs=1 count=200 seek=330680 conv=notrunc",
+        ),
+    ),
+    LET_REPLICA_COME,
+    Expect(Whole),
+]);
+const HEALS_AND_KEEPS_DATA: Step = Steps(&[
+    Expect(Prints(
+        Replica,
+        "ls /var/lib/mysql/.baton/old/app",
+        &[both("exit status 0")],
+    )),
+    Expect(Prints(
+        Primary,
+        LAST_REPAIR,
+        &[both("{replica} rebuilt"), both("corrupt")],
+    )),
+    Expect(Whole),
+    Expect(Prints(Primary, "baton status", &[both("exit status 0")])),
+    FORGET_OLD,
+]);
+const CORRUPT_REDO_LOG: Words =
+    both("find /var/lib/mysql -name ib_logfile0 -o -name '#ib_redo*[0-9]' | xargs shred --iterations 1 --size 16K");
+const ABORT: Step = Steps(&[
+    Expect(CaughtUp(Replica)),
+    Shell(
+        Replica,
+        both("pid=$(pgrep --exact 'mariadbd|mysqld') && kill -ABRT $pid && tail --pid $pid -f /dev/null"),
+    ),
+    Expect(Prints(
+        Replica,
+        "$(command -v mariadb || command -v mysql) -e 'DO 1'",
+        &[both("exit status 0")],
+    )),
+]);
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "corrupt-table-on-replica",
+        story: "the applier reaches a corrupt page: the replica rebuilds itself, and keeps its old data",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CREATE_TABLE,
+            CORRUPT_PAGE,
+            UPDATE_ROWS,
+            HEALS_AND_KEEPS_DATA,
+            DROP_TABLE,
+        ],
+    },
+    Scenario {
+        name: "corrupt-table-on-primary",
+        story: "a query reaches a corrupt page on the primary: the status names the node and the table",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CREATE_TABLE,
+            CORRUPT_PAGE,
+            WITHOUT_SELF_HEALING,
+            Baton(Replica, "switchover {replica} --yes"),
+            Expect(PrimaryOn(Replica)),
+            Expect(Whole),
+            Type(
+                Replica,
+                both("$(command -v mariadb || command -v mysql) -e 'SELECT SUM(k) FROM app.victim'"),
+            ),
+            Expect(Prints(
+                Primary,
+                "baton status",
+                &[
+                    both("{replica}: table app.victim is corrupt"),
+                    both("baton rebuild {replica}"),
+                    both("exit status 1"),
+                ],
+            )),
+            // MySQL has aborted, and failed over already.
+            Type(Primary, both("baton switchover {primary} --yes")),
+            Expect(PrimaryOn(Primary)),
+            WITH_SELF_HEALING,
+            HEALS_AND_KEEPS_DATA,
+            DROP_TABLE,
+        ],
+    },
+    Scenario {
+        name: "files-damaged",
+        story: "a replica's redo log is corrupt, and later a tablespace is missing: it rebuilds itself each time",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CREATE_TABLE,
+            KEEP_REPLICA_AWAY,
+            Shell(Replica, CORRUPT_REDO_LOG),
+            LET_REPLICA_COME,
+            HEALS_AND_KEEPS_DATA,
+            KEEP_REPLICA_AWAY,
+            Shell(Replica, both("rm /var/lib/mysql/app/victim.ibd")),
+            UPDATE_ROWS,
+            LET_REPLICA_COME,
+            HEALS_AND_KEEPS_DATA,
+            DROP_TABLE,
+        ],
+    },
+    Scenario {
+        name: "server-keeps-crashing",
+        story: "a replica's server aborts three times: the status says so",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            Steps(&[ABORT; 3]),
+            Expect(Prints(
+                Primary,
+                "baton status",
+                &[
+                    both("{replica}: the server has crashed"),
+                    both("got signal 6"),
+                    both("exit status 1"),
+                ],
+            )),
+            CleanUp,
+            Baton(Replica, "rebuild {replica} --yes"),
+            FORGET_OLD,
+        ],
+    },
+];

@@ -1,0 +1,180 @@
+//! Self-healing holds back where it would do harm, and an administrator can stop it.
+
+use lab::Fault::Kill;
+use lab::family::{Family, Words, both};
+
+use super::rebuild::FORGET_OLD;
+use super::{
+    KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release,
+    test,
+};
+use crate::script::Expect::{NewPrimary, Prints, Whole};
+use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, In, Shell, Sql, Steps, Type, Write};
+use crate::script::Who::{Primary, Replica};
+
+const fn status_says(words: &'static [Words]) -> Step {
+    Expect(Prints(Primary, "baton status", words))
+}
+
+const NEEDS_REBUILD: Step = Steps(&[
+    KEEP_REPLICA_AWAY,
+    Write(1),
+    Sql(Primary, both("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS")),
+    Expect(Prints(
+        Primary,
+        "$(command -v mariadb || command -v mysql) -Ne 'PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY; SHOW BINARY LOGS' | wc -l | grep -x 1",
+        &[both("exit status 0")],
+    )),
+    LET_REPLICA_COME,
+]);
+const HEALS: Step = Steps(&[
+    NEEDS_REBUILD,
+    status_says(&[both("is being rebuilt automatically")]),
+    Expect(Whole),
+]);
+/// Without a limit, the copy would be complete after a second or two.
+const COPIES_SLOWLY: Step = Steps(&[
+    Expect(Prints(
+        Replica,
+        "ls /var/lib/mysql/.baton/new/ibdata1*",
+        &[both("exit status 0")],
+    )),
+    Write(3),
+    Shell(Replica, both("test -d /var/lib/mysql/.baton/new")),
+]);
+const BAD_OPTION: Words = both("printf '[mysqld]\\nno_such_option\\n' >/etc/mysql/conf.d/bad.cnf");
+const RESCUE_SERVER: Words = both(
+    "systemd-run --collect --unit rescue $(command -v mariadbd || command -v mysqld) --no-defaults --user=mysql --datadir=/var/lib/mysql \
+     --socket=/tmp/rescue --skip-networking --skip-log-bin --loose-mysqlx=OFF --loose-skip-slave-start --event-scheduler=OFF",
+);
+/// Makes every start of a virtual IP fail.
+const BREAK_ADDRESS: Words = both(
+    "agent=/usr/lib/ocf/resource.d/baton/floating-ip && mkdir /tmp/real && ln -s /usr/sbin/baton /tmp/real/floating-ip && rm $agent && \
+     printf '#!/bin/sh\\ntest $1 = start && exit 1\\nexec /tmp/real/floating-ip $1\\n' >$agent && chmod 755 $agent",
+);
+const MEND_ADDRESS: Words =
+    both("ln -sfr /usr/sbin/baton /usr/lib/ocf/resource.d/baton/floating-ip && rm -r /tmp/real");
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "rebuild-canceled",
+        story: "a throttled rebuild is canceled from another node, and the replica continues with its old data",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            FORGET_OLD,
+            Shell(
+                Replica,
+                both("setsid --fork baton rebuild {replica} --yes --max-rate 2 >/tmp/rebuild 2>&1"),
+            ),
+            COPIES_SLOWLY,
+            Baton(Primary, "rebuild {replica} --cancel"),
+            Expect(Prints(
+                Replica,
+                "cat /tmp/rebuild",
+                &[
+                    both("canceled by an administrator"),
+                    both("its previous data is unchanged"),
+                ],
+            )),
+            Baton(Replica, "unstandby {replica}"),
+        ],
+    },
+    Scenario {
+        name: "self-healing-canceled",
+        story: "an automatic rebuild ends with self_heal=false, with its service, and for good with --cancel",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            FORGET_OLD,
+            Cluster("crm_resource --resource db --set-parameter rebuild_max_rate --parameter-value 2"),
+            NEEDS_REBUILD,
+            COPIES_SLOWLY,
+            WITHOUT_SELF_HEALING,
+            status_says(&[both("cannot receive from its source")]),
+            WITH_SELF_HEALING,
+            COPIES_SLOWLY,
+            Shell(Replica, both("systemctl stop baton-maintenance")),
+            status_says(&[both("systemctl start baton-maintenance")]),
+            FORGET_OLD,
+            Shell(Replica, both("systemctl start baton-maintenance")),
+            COPIES_SLOWLY,
+            Baton(Replica, "rebuild {replica} --cancel"),
+            status_says(&[both("The last rebuild was canceled")]),
+            Cluster("crm_resource --resource db --delete-parameter rebuild_max_rate"),
+            Baton(Replica, "rebuild {replica} --yes"),
+            FORGET_OLD,
+        ],
+    },
+    Scenario {
+        name: "rebuilds-keep-recurring",
+        story: "a replica needs a fourth rebuild within a week, and waits for an administrator",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            In(Family::MariaDb, &[HEALS]),
+            In(
+                Family::MySql,
+                &[
+                    Sql(
+                        Primary,
+                        both("CREATE TABLE app.options (id INT PRIMARY KEY) ENGINE=MyISAM"),
+                    ),
+                    NEEDS_REBUILD,
+                    status_says(&[both(
+                        "self-healing is waiting: MySQL does not clone the rows of app.options",
+                    )]),
+                    Shell(Replica, both("! test -e /var/lib/baton/db/rebuilds.json")),
+                    Sql(Primary, both("DROP TABLE app.options")),
+                    Expect(Whole),
+                ],
+            ),
+            Steps(&[HEALS; 2]),
+            NEEDS_REBUILD,
+            status_says(&[both("rebuilt 3 times within a week"), both("exit status 1")]),
+            Baton(Replica, "rebuild {replica} --yes"),
+            FORGET_OLD,
+        ],
+    },
+    Scenario {
+        name: "rescue-server",
+        story: "a failed start is not retried while an administrator runs a server on the data, or changes its files",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            KEEP_REPLICA_AWAY,
+            Shell(Replica, BAD_OPTION),
+            LET_REPLICA_COME,
+            status_says(&[both("The start is retried at"), both("baton standby {replica}")]),
+            Shell(Replica, RESCUE_SERVER),
+            status_says(&[both("a server that Pacemaker did not start")]),
+            Shell(Replica, both("rm /etc/mysql/conf.d/bad.cnf")),
+            Write(20),
+            status_says(&[both("a server that Pacemaker did not start")]),
+            Shell(Replica, both("systemctl stop rescue")),
+            status_says(&[both("files in /var/lib/mysql were changed")]),
+            Expect(Whole),
+        ],
+    },
+    Scenario {
+        name: "address-cannot-start",
+        story: "the virtual IP cannot start on one node: that stays a problem until it has worked there",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CleanUp,
+            Shell(Replica, BREAK_ADDRESS),
+            Type(Primary, both("timeout 20 baton switchover --yes")),
+            Write(25),
+            status_says(&[
+                both("{primary} is primary"),
+                both("{replica}: db-ip: start failed"),
+                both("exit status 1"),
+            ]),
+            Shell(Replica, MEND_ADDRESS),
+            Hit(Primary, Kill),
+            Expect(NewPrimary),
+            Expect(Whole),
+        ],
+    },
+];
