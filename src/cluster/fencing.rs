@@ -66,3 +66,18 @@ pub(crate) fn levels(cib: &Configuration) -> Vec<Level> {
     }
     levels
 }
+
+/// A primary that has fallen back to asynchronous replication, so that no other node could be promoted in its place.
+pub(crate) fn irreplaceable_primary(cib: &Configuration) -> Option<String> {
+    #[derive(serde::Deserialize)]
+    struct Epoch {
+        node: String,
+        required: usize,
+    }
+    cib.resources().iter().find_map(|resource| {
+        let epoch: Epoch = cib.stored(&format!("baton-{}-epoch", resource.id)).ok()??;
+        let is_set = |name: &str, value: &str| resource.parameters.get(name).is_some_and(|it| it == value);
+        let accepts_loss = is_set("loss", "bounded") || is_set("replication", "async");
+        (epoch.required == 0 && !accepts_loss).then_some(epoch.node)
+    })
+}

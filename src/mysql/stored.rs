@@ -98,12 +98,3 @@ pub(crate) fn apply(resource: &Resource, node: &str, fix: &Fix) -> Result<Option
     };
     backup.map(Some)
 }
-
-/// A primary that has fallen back to asynchronous replication, so that no other node could be promoted in its place.
-pub(crate) fn irreplaceable_primary(configuration: &Configuration) -> Option<String> {
-    configuration.resources().iter().find_map(|resource| {
-        let epoch = epoch(configuration, &resource.id).ok()??;
-        let (_, config) = config::of(resource, "", Duration::ZERO).ok()?;
-        (epoch.required == 0 && config.policy.demands_proof()).then_some(epoch.node)
-    })
-}

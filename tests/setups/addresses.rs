@@ -178,6 +178,9 @@ fn the_reader_virtual_ip_stays_on_a_healthy_replica() {
     let client = ReadingClient::start(&nodes, READER, "n3 replica");
     assert_eq!(verified_server(&nodes, READER), "n3");
     nodes.run_on_n1(&format!("nft list table inet baton | grep {READER}"));
+    nodes.run_on_n1(
+        "nft delete table inet baton && timeout 60 sh -c 'until nft list table inet baton; do sleep 0.5; done'",
+    );
     nodes.run_on_n1("baton remove --all --yes");
     client.wait_for("n1 primary");
     client.stop();

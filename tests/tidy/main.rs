@@ -14,7 +14,9 @@ use std::path::Path;
 const FILE_LINES: usize = 400;
 const SLICES: [&str; 3] = ["mysql", "floating_ip", "fence"];
 /// Everything that decides: the same input gives the same answer.
-const PURE: [&str; 23] = [
+const PURE: [&str; 25] = [
+    "src/services/heal/decide.rs",
+    "src/operations/backup/schedule.rs",
     "src/mysql/backup/plan.rs",
     "src/alerts/detect.rs",
     "src/alerts/ledger.rs",

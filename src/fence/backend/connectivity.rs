@@ -11,7 +11,6 @@ use crate::cluster::fencing::{self, CONNECTIVITY_BACKEND};
 use crate::error::{Error, Result};
 use crate::fence::options::{Action, Options};
 use crate::fence::power::{FenceDevice, Listed, State, Status};
-use crate::mysql::stored;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, ping};
 
@@ -74,7 +73,7 @@ impl FenceDevice for Reference {
     fn switch(&mut self, plug: &str, _: State, _: Deadline) -> Result<()> {
         let ip = self.address()?;
         let cib = Configuration::on_disk().ok();
-        let (must_wait, mut finding) = match cib.as_ref().and_then(stored::irreplaceable_primary) {
+        let (must_wait, mut finding) = match cib.as_ref().and_then(fencing::irreplaceable_primary) {
             Some(primary) => (primary == plug, format!("only {primary} has every commit")),
             None if ping::answers(ip)? => (false, format!("{ip} answers ping")),
             None => (true, format!("{ip} does not answer ping")),
