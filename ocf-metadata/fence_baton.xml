@@ -14,7 +14,7 @@ The exit status is 0 for success and 1 for any failure. For "status", it is 0 if
 
 Backends "digitalocean", "hetzner", "aws": cloud servers. A plug is a server ID or name. A plug that has the form of an ID is always an ID, and a name that several servers share is rejected. With aws, the name is the tag Name, and the stop is forced. To prevent a fence race, a node that is itself being powered off does not fence another node. Raise power_timeout above the default: cloud APIs are slow, and pending actions on the same server run first.
 
-Backend "connectivity": no fence device, but a first fencing level for two nodes. It pings the address in ip, such as the gateway, and then fails, so that Pacemaker uses the next level. If there is no reply, it first waits for twice the priority-fencing-delay plus 5 s, so that a peer which still has its network fences first. Set pcmk_host_check=status.
+Backend "connectivity": no fence device, but a first fencing level for two nodes. It pings the address in ip, such as the gateway, and then fails, so that Pacemaker uses the next level. If there is no reply, it first waits for twice the priority-fencing-delay plus 5 s, so that a peer which still has its network fences first. A primary that has fallen back to asynchronous replication never waits, and its peer always does. Set pcmk_host_check=status.
 
 Backend "docker": containers, through the Docker Engine API on the host's Unix socket or over TLS (ip, ssl_cacert, ssl_cert, ssl_key). A plug is a container name. Access to that API gives full control of the host, so this backend is meant for labs and tests. Containers must have the restart policy "no"; otherwise a fenced node starts again when Docker restarts.
 

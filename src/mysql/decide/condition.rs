@@ -37,7 +37,7 @@ impl Reason {
             Reason::TooFewAckers { .. } | Reason::Alone(_) => Code::TooFewReplicas,
             Reason::SemiSyncChanged => Code::SemiSyncChanged,
             Reason::NoSemiSync => Code::NoSemiSync,
-            Reason::ReceiverFailed(_) => Code::ReceiverFailed,
+            Reason::ReceiverFailed(_) | Reason::CorruptEvent(_) => Code::ReceiverFailed,
             Reason::ApplierFailed(_) => Code::ApplierFailed,
             Reason::ReplicationStopped => Code::ReplicationStopped,
             Reason::Lagging(_) => Code::Lagging,
@@ -86,7 +86,7 @@ impl Reason {
             Reason::ApplierFailed(_) => Some(Cure::Repair),
             Reason::ReceiverFailed(error) if error.is_missing_binlog() => Some(Cure::Rebuild),
             Reason::Outdated(_) => Some(Cure::Restart),
-            Reason::WrittenOnReplica { .. } | Reason::Skipped(_) => Some(Cure::Rebuild),
+            Reason::WrittenOnReplica { .. } | Reason::Skipped(_) | Reason::CorruptEvent(_) => Some(Cure::Rebuild),
             Reason::NotProven { .. }
             | Reason::AckerIncomplete { .. }
             | Reason::PrimaryIncomplete { .. }

@@ -30,6 +30,9 @@ const MISSING_BINLOG: [&str; 10] = [
 /// MariaDB's and MySQL's error of an applier that cannot read the relay log.
 const RELAY_LOG_UNREADABLE: [u32; 2] = [1594, 13121];
 
+/// The errors of a receiver at an event that is truncated or fails its checksum.
+const BAD_EVENT: [u32; 6] = [1236, 1595, 1743, 13114, 13115, 13122];
+
 /// Errors for a table whose files are corrupt or missing.
 const DAMAGED_TABLE: [u32; 14] = [
     126, 127, 130, 144, 145, 1017, 1033, 1034, 1194, 1195, 1712, 1812, 1877, 1932,
@@ -45,6 +48,18 @@ impl ThreadError {
         let text = self.text.to_lowercase();
         // MySQL wraps the source's error 1236 in 13114.
         [1236, 13114].contains(&self.code) && MISSING_BINLOG.iter().any(|words| text.contains(words))
+    }
+
+    pub(crate) fn is_bad_event(&self) -> bool {
+        let is_about_event = [
+            "queue event",
+            "checksum",
+            "truncated in the middle",
+            "log event entry exceeded",
+        ]
+        .iter()
+        .any(|it| self.text.contains(it));
+        BAD_EVENT.contains(&self.code) && is_about_event
     }
 
     pub(crate) fn may_pass(&self) -> bool {

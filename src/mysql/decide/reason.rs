@@ -90,6 +90,8 @@ pub(crate) enum Reason {
     // Replication.
     #[error("the replica cannot receive from its source: error {}: {}", .0.code, .0.text)]
     ReceiverFailed(ThreadError),
+    #[error("the replica keeps failing at the same event of its source's binary log, which may be corrupt: error {}: {}", .0.code, .0.text)]
+    CorruptEvent(ThreadError),
     #[error(
         "the replica cannot apply a transaction: error {}: {}; see baton {}",
         .0.code, .0.text, if .0.is_damaged_table() { "rebuild" } else { "repair" }

@@ -189,7 +189,7 @@ fn describe(cause: Cause, resource: &str, damage: Option<&FileDamage>) -> String
             "it had received transactions from the former primary that no client saw committed".to_owned()
         }
         Cause::HarmlessErrant(count) => format!("it had errant transactions that changed no rows ({count})"),
-        Cause::MissingBinlog => "it needed missing or purged binary logs of the primary".to_owned(),
+        Cause::MissingBinlog => "it needed missing, corrupt or purged binary logs of the primary".to_owned(),
         Cause::IncompleteAfterCrash => "its crash had damaged its data".to_owned(),
     }
 }

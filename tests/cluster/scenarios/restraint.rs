@@ -36,7 +36,7 @@ const HEALS: Step = Steps(&[
 const COPIES_SLOWLY: Step = Steps(&[
     Expect(Prints(
         Replica,
-        "ls /var/lib/mysql/.baton/new/ibdata1*",
+        "find /var/lib/mysql/.baton/new -type f | grep .",
         &[both("exit status 0")],
     )),
     Write(3),

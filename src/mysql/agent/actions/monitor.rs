@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::error::{Error, Result};
 use crate::mysql::agent::replication::ackers::{self, Checked};
 use crate::mysql::agent::replication::detached::{
-    defers_following, find_primary, has_stopped, is_left_behind, is_orphaned, needs_primary,
+    corrupt_event, defers_following, find_primary, has_stopped, is_left_behind, is_orphaned, needs_primary,
 };
 use crate::mysql::agent::replication::{acknowledge, handover, survivors};
 use crate::mysql::agent::resource::Resource;
@@ -133,6 +133,7 @@ fn at_work(resource: &Resource<'_>, record: &Record, seen: Seen) -> Result<Outco
     }
     let verdict = report(View {
         epoch: successor.as_ref(),
+        not_following: seen.server().and_then(|server| corrupt_event(resource, server)),
         blocked,
         has_successor_with_space,
         ..view(resource, &seen, record)

@@ -12,6 +12,8 @@ use crate::mysql::state::{Epoch, Record, Role, Seen, Server, Thread};
 const COMPARE: Duration = Duration::from_secs(4);
 /// The pause between two attempts to restart replication that has stopped with an error.
 const RECONNECT_INTERVAL: Duration = Duration::from_secs(10);
+/// An event that has failed for three attempts was not merely damaged on its way.
+const CORRUPT_AFTER: Duration = Duration::from_secs(35);
 
 /// A replica that follows no node, lost its source, is quarantined, or waits for the next primary.
 pub(crate) fn needs_primary(server: &Server, record: &Record) -> bool {
@@ -61,6 +63,15 @@ pub(crate) fn is_left_behind(resource: &Resource<'_>, server: &Server, record: &
         let has_other_source = resource.source_of(server).is_some_and(|source| source != epoch.node);
         epoch.node != resource.cluster.own_name() && (has_other_source || record.broken_history(Some(&epoch)).is_some())
     })
+}
+
+/// A receiver that no reconnection gets past an event.
+pub(crate) fn corrupt_event(resource: &Resource<'_>, server: &Server) -> Option<Reason> {
+    let error = server.link.as_ref()?.receiver_error.as_ref();
+    let error = error.filter(|it| it.is_bad_event() && server.should_reconnect())?;
+    let position = server.gtids.resume_position().to_string();
+    let duration = resource.store.unchanged_for("bad-event", &position).ok()?;
+    (duration >= CORRUPT_AFTER).then(|| Reason::CorruptEvent(error.clone()))
 }
 
 /// Follows the primary of the cluster's epoch, in case this node missed the notification. Returns why it is quarantined, if it
