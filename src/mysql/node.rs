@@ -31,6 +31,8 @@ pub(crate) trait LocalServer {
     fn binlog_end(&self, base: &str) -> Result<Option<LogEnd>>;
     /// Writes a row that is not replicated: only a write shows that a disk is stuck.
     fn probe_disk(&self, limit: Duration) -> Result<Disk>;
+    /// Checks the free space without asking the server.
+    fn room(&self, binlog_base: &str) -> Disk;
     /// Publishes the size and progress of this replica's backlog for `baton status`. A failure is only logged.
     fn report_backlog(&self, server: &Server);
     /// Gives the scheduled events the status that they had on the last primary. A failure is only logged.

@@ -126,6 +126,10 @@ impl LocalServer for FakeNode {
     }
 
     /// No decision depends on it.
+    fn room(&self, _: &str) -> Disk {
+        Disk::Fine
+    }
+
     fn report_backlog(&self, _server: &Server) {}
 
     fn veto(&self, _: Option<&crate::mysql::state::Epoch>) -> Option<String> {

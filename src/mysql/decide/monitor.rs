@@ -84,6 +84,28 @@ pub(crate) enum Prospect {
     Refused(Reason),
 }
 
+#[derive(Debug, Clone)]
+pub(crate) struct FullDisk {
+    pub(crate) place: String,
+    /// This is the primary, and a replica with space could take over.
+    pub(crate) has_successor: bool,
+}
+
+impl FullDisk {
+    /// The server may not answer the agent, but it still serves reads, and would not start again.
+    fn verdict(&self, role: Role) -> Verdict {
+        let reason = Some(Reason::DiskFull(self.place.clone()));
+        match role {
+            Role::Replica => Verdict::replica(reason, Score::Withdraw),
+            Role::Primary if self.has_successor => Verdict {
+                score: Score::Set(score::PRIMARY_FULL),
+                ..Verdict::primary(reason)
+            },
+            Role::Primary => Verdict::primary(reason),
+        }
+    }
+}
+
 /// What a monitor knows of this node.
 #[derive(Debug, Clone)]
 pub(crate) struct View<'a> {
@@ -98,8 +120,8 @@ pub(crate) struct View<'a> {
     pub(crate) prospect: Prospect,
     /// The applier has waited for a lock for long.
     pub(crate) blocked: Option<Reason>,
-    /// A replica could take over from this primary, whose disk is full.
-    pub(crate) has_successor_with_space: bool,
+    /// Checked after the server was asked.
+    pub(crate) full_disk: Option<FullDisk>,
     /// What somebody believes to be set and is not: nothing else would ever say it.
     pub(crate) mistake: Option<&'a str>,
     pub(crate) connectivity: Connectivity,
@@ -132,9 +154,10 @@ fn judge(view: View<'_>) -> Verdict {
             code: OcfCode::NotRunning,
             ..Verdict::replica(None, Score::Withdraw)
         },
-        Seen::Running(_, Answer::Silent(how)) => {
-            Verdict::failed(OcfCode::ErrGeneric, Reason::NotAnswering(how.clone()))
-        }
+        Seen::Running(_, Answer::Silent(how)) => match &view.full_disk {
+            Some(disk) => disk.verdict(record.role),
+            None => Verdict::failed(OcfCode::ErrGeneric, Reason::NotAnswering(how.clone())),
+        },
         Seen::Running(_, Answer::Refused(how)) => alive(record, how),
         Seen::Running(_, Answer::Server(server)) if !server.read_only => writable(server, &view),
         Seen::Running(_, Answer::Server(_)) if record.role == Role::Primary => {
@@ -158,19 +181,15 @@ fn writable(server: &Server, view: &View<'_>) -> Verdict {
     let record = view.record;
     let is_other = |epoch: &&Epoch| epoch.node != view.own_name || epoch.number != record.last_opened();
     match (record.role, view.policy.promotable) {
-        (Role::Primary, true) => match (view.epoch.filter(is_other), &server.disk) {
-            (Some(Epoch { node, number, .. }), _) => {
+        (Role::Primary, true) => match (view.epoch.filter(is_other), &view.full_disk, &server.disk) {
+            (Some(Epoch { node, number, .. }), ..) => {
                 let (node, epoch) = (node.clone(), *number);
                 Verdict::failed(OcfCode::FailedPromoted, Reason::HasSuccessor { node, epoch })
             }
-            (None, Disk::Stuck(how)) => Verdict::failed(OcfCode::ErrGeneric, Reason::DiskStuck(how.clone())),
-            (None, Disk::Full(_)) if !view.has_successor_with_space => Verdict::primary(server.full_disk()),
-            (None, Disk::Full(_)) => Verdict {
-                score: Score::Set(score::PRIMARY_FULL),
-                ..Verdict::primary(server.full_disk())
-            },
-            (None, Disk::Locked) => Verdict::primary(Some(Reason::WritesLocked)),
-            (None, Disk::Fine | Disk::Untested(_)) => Verdict::primary(primary_weakness(server, view.policy)),
+            (None, Some(full), _) => full.verdict(Role::Primary),
+            (None, None, Disk::Stuck(how)) => Verdict::failed(OcfCode::ErrGeneric, Reason::DiskStuck(how.clone())),
+            (None, None, Disk::Locked) => Verdict::primary(Some(Reason::WritesLocked)),
+            (None, None, _) => Verdict::primary(primary_weakness(server, view.policy)),
         },
         (Role::Primary, false) => Verdict::primary(None),
         (Role::Replica, true) => Verdict::failed(OcfCode::FailedPromoted, Reason::WritableReplica),

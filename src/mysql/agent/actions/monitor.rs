@@ -88,7 +88,9 @@ fn view<'a>(resource: &'a Resource<'_>, seen: &'a Seen, record: &'a Record) -> V
         not_following: None,
         prospect: Prospect::Unknown,
         blocked: None,
-        has_successor_with_space: false,
+        full_disk: (resource.is_clustered() && *seen != Seen::Absent)
+            .then(|| handover::full_disk(resource, record))
+            .flatten(),
         mistake: resource.config.mistake.as_deref(),
         connectivity: resource.cluster.connectivity(),
     }
@@ -123,19 +125,17 @@ fn at_work(resource: &Resource<'_>, record: &Record, seen: Seen) -> Result<Outco
             check_acknowledgements(resource, record, seen)?
         }
     };
-    let (mut blocked, mut has_successor_with_space) = (None, false);
+    let mut blocked = None;
     if let Seen::Running(_, Answer::Server(server)) = &mut seen {
         if server.disk == Disk::Fine {
             server.disk = disk;
         }
         blocked = blocked_applier(resource, server)?;
-        has_successor_with_space = handover::has_successor_with_space(resource, server, record).unwrap_or(false);
     }
     let verdict = report(View {
         epoch: successor.as_ref(),
         not_following: seen.server().and_then(|server| corrupt_event(resource, server)),
         blocked,
-        has_successor_with_space,
         ..view(resource, &seen, record)
     });
     Ok(publish(resource, verdict))

@@ -7,7 +7,7 @@ use crate::error::Result;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::dialect::rescue::Rescue;
 use crate::mysql::gtid::Position;
-use crate::mysql::node::{BackupNote, Database, LocalServer, Source, Store};
+use crate::mysql::node::{BackupNote, Database, LocalServer, Source};
 use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{
     binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, reserve, stop_replication,
@@ -60,14 +60,11 @@ impl LocalServer for Host<'_> {
     }
 
     fn probe_disk(&self, limit: Duration) -> Result<Disk> {
-        let probed = disk::probe(self.config, limit)?;
-        // The disk may have filled during the write.
-        if matches!(probed, Disk::Stuck(_))
-            && let full @ Disk::Full(_) = disk::room(self.config, &self.record()?.binlog_base)
-        {
-            return Ok(full);
-        }
-        Ok(probed)
+        disk::probe(self.config, limit)
+    }
+
+    fn room(&self, binlog_base: &str) -> Disk {
+        disk::room(self.config, binlog_base)
     }
 
     fn report_backlog(&self, server: &Server) {

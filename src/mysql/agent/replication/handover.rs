@@ -4,22 +4,39 @@ use std::time::Duration;
 
 use crate::error::Result;
 use crate::mysql::agent::resource::Resource;
-use crate::mysql::state::{Record, Role, Server};
+use crate::mysql::decide::monitor::FullDisk;
+use crate::mysql::state::{Disk, Epoch, Record, Role};
 
 /// Disks of equal size fill together. After this time, each replica's monitor has reported on its own.
 const REPORT_DELAY: Duration = Duration::from_secs(3);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// False unless `server` is a primary whose disk is full.
-pub(crate) fn has_successor_with_space(resource: &Resource<'_>, server: &Server, record: &Record) -> Result<bool> {
-    let is_full = record.role == Role::Primary && server.full_disk().is_some();
-    let duration = resource.store.unchanged_for("disk-full", &is_full.to_string())?;
-    let Some(epoch) = record.epoch.as_ref().filter(|_| is_full && duration >= REPORT_DELAY) else {
-        return Ok(false);
-    };
+/// The state of this node's disk, if it is full.
+pub(crate) fn full_disk(resource: &Resource<'_>, record: &Record) -> Option<FullDisk> {
+    let room = resource.server.room(&record.binlog_base);
+    let is_full_primary = record.role == Role::Primary && room != Disk::Fine;
+    let duration = resource
+        .store
+        .unchanged_for("disk-full", &is_full_primary.to_string())
+        .unwrap_or_default();
+    let Disk::Full(place) = room else { return None };
+    let epoch = record
+        .epoch
+        .as_ref()
+        .filter(|_| is_full_primary && duration >= REPORT_DELAY);
+    let has_successor = epoch.is_some_and(|epoch| has_successor(resource, epoch).unwrap_or(false));
+    Some(FullDisk { place, has_successor })
+}
+
+fn has_successor(resource: &Resource<'_>, epoch: &Epoch) -> Result<bool> {
     let mut nodes = resource.cluster.running()?.unwrap_or_default().active;
     nodes.remove(resource.cluster.own_name());
     if resource.config.policy.demands_proof() {
         nodes.retain(|node| epoch.required > 0 && epoch.ackers.contains_key(node));
     }
-    Ok(!nodes.is_subset(&resource.cluster.nodes_short_of_space()?))
+    // On a full disk, a replica's status query hangs, and its monitor with it.
+    let responds = |node: &String| resource.cluster.ask(node, QUERY_TIMEOUT).is_ok();
+    Ok(nodes
+        .difference(&resource.cluster.nodes_short_of_space()?)
+        .any(responds))
 }

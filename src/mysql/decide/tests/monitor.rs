@@ -13,7 +13,7 @@ pub(super) fn view<'a>(seen: &'a Seen, record: &'a Record) -> View<'a> {
         not_following: None,
         prospect: Prospect::Unknown,
         blocked: None,
-        has_successor_with_space: true,
+        full_disk: None,
         mistake: None,
         connectivity: Connectivity::Stable,
     }
@@ -321,13 +321,27 @@ fn a_primary_whose_disk_takes_no_writes_is_replaced() {
 }
 
 #[test]
-fn a_full_primary_prefers_whoever_is_whole_and_else_stays() {
-    let verdict = on(Disk::Full("/data has 0 MiB left".to_owned()), Role::Primary);
-    assert_eq!(verdict.code, OcfCode::RunningPromoted);
-    let Score::Set(full) = verdict.score else {
-        panic!("it withdrew: {verdict:?}");
-    };
-    assert!((score::REPLICA_LAGGING..score::RESTARTED_COMPLETE).contains(&full));
+fn a_full_server_keeps_running_and_yields_only_to_a_successor() {
+    let hangs = Seen::Running(me(), Answer::Silent(String::new()));
+    for (role, has_successor, score) in [
+        (Role::Primary, true, Score::Set(score::PRIMARY_FULL)),
+        (Role::Primary, false, Score::Set(score::PRIMARY)),
+        (Role::Replica, false, Score::Withdraw),
+    ] {
+        let (record, place) = (
+            Record {
+                role,
+                ..Record::default()
+            },
+            String::new(),
+        );
+        let full_disk = Some(crate::mysql::decide::monitor::FullDisk { place, has_successor });
+        let verdict = report(View {
+            full_disk,
+            ..view(&hangs, &record)
+        });
+        assert_eq!((verdict.works(), verdict.score), (true, score));
+    }
     let replica = on(Disk::Full("/data has 0 MiB left".to_owned()), Role::Replica);
     assert_eq!((replica.code, replica.score), (OcfCode::Success, Score::Withdraw));
 }
