@@ -166,7 +166,7 @@ impl Run<'_> {
         if self.fixture.lab.init(node).is_ok() {
             return Err(format!("{node} is running"));
         }
-        let offline = format!("crm_mon --one-shot | grep 'OFFLINE: .* {node} '");
+        let offline = format!("crm_mon --one-shot | grep -e 'OFFLINE: .* {node} ' -e '{node}: OFFLINE'");
         self.fixture.lab.exec_anywhere(&["sh", "-c", &offline]).map(drop)
     }
 

@@ -3,6 +3,9 @@
 use super::*;
 use crate::cluster::status::{FenceAttempt, FenceResult};
 
+const MAINTENANCE: &str = "<crm_config><cluster_property_set><nvpair name='maintenance-mode' value='true'/>
+    </cluster_property_set></crm_config><nodes>";
+
 fn codes(summary: &Summary) -> Vec<Code> {
     summary.problems.iter().map(|problem| problem.code).collect()
 }
@@ -101,10 +104,9 @@ fn a_ban_of_a_colocated_resource_shapes_the_prediction() {
 
 #[test]
 fn no_restart_is_promised_while_pacemaker_cannot_act() {
-    let maintenance = "<crm_config><cluster_property_set><nvpair name='maintenance-mode' value='true'/></cluster_property_set></crm_config><nodes>";
     for (edit, action, code, words) in [
         (
-            maintenance,
+            MAINTENANCE,
             None,
             Code::ServerUnreachable,
             "does not start or restart it in maintenance mode",
@@ -122,4 +124,12 @@ fn no_restart_is_promised_while_pacemaker_cannot_act() {
         overview.members[1].access = Access::Failed(code, String::new());
         has_problem(&summarize(&context, &overview), words, "--host=n2");
     }
+}
+
+#[test]
+fn a_promotion_by_hand_in_maintenance_mode_is_the_first_warning() {
+    let (context, mut overview) = cluster_with(PAIR, ("<nodes>", MAINTENANCE));
+    overview.epoch.as_mut().unwrap().node = "n2".to_owned();
+    let first = summarize(&context, &overview).problems.remove(0);
+    assert!(first.problem.contains("changes made on n1 are set aside"), "{first:?}");
 }

@@ -83,6 +83,7 @@ impl Reason {
     pub(crate) fn cure(&self) -> Option<Cure> {
         match self {
             Reason::ApplierFailed(error) if error.is_damaged_table() => Some(Cure::Rebuild),
+            Reason::ApplierFailed(error) if error.is_unreadable_relay_log() => None,
             Reason::ApplierFailed(_) => Some(Cure::Repair),
             Reason::ReceiverFailed(error) if error.is_missing_binlog() => Some(Cure::Rebuild),
             Reason::Outdated(_) => Some(Cure::Restart),

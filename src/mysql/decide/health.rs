@@ -59,7 +59,22 @@ impl ThreadError {
         ]
         .iter()
         .any(|it| self.text.contains(it));
-        BAD_EVENT.contains(&self.code) && is_about_event
+        BAD_EVENT.contains(&self.code) && is_about_event || self.is_unreadable_relay_log()
+    }
+
+    pub(crate) fn is_unreadable_relay_log(&self) -> bool {
+        RELAY_LOG_UNREADABLE.contains(&self.code)
+    }
+
+    /// What gets an applier past this error.
+    pub(super) fn remedy(&self) -> &'static str {
+        if self.is_unreadable_relay_log() {
+            "while there is a primary, the agent fetches the relay log again"
+        } else if self.is_damaged_table() {
+            "see baton rebuild"
+        } else {
+            "see baton repair"
+        }
     }
 
     pub(crate) fn may_pass(&self) -> bool {
@@ -97,7 +112,7 @@ impl Server {
             return false;
         };
         match link.problem() {
-            Some(Reason::ApplierFailed(error)) => RELAY_LOG_UNREADABLE.contains(&error.code),
+            Some(Reason::ApplierFailed(error)) => error.is_unreadable_relay_log(),
             // Reconnecting would roll back the applier's work, or start one that was stopped on purpose.
             Some(Reason::ReceiverFailed(error)) => {
                 let is_idle = link.applier == Thread::Running && self.gtids.pending().is_empty();

@@ -93,8 +93,8 @@ pub(crate) enum Reason {
     #[error("the replica keeps failing at the same event of its source's binary log, which may be corrupt: error {}: {}", .0.code, .0.text)]
     CorruptEvent(ThreadError),
     #[error(
-        "the replica cannot apply a transaction: error {}: {}; see baton {}",
-        .0.code, .0.text, if .0.is_damaged_table() { "rebuild" } else { "repair" }
+        "the replica cannot apply a transaction: error {}: {}; {}",
+        .0.code, .0.text, .0.remedy()
     )]
     ApplierFailed(ThreadError),
     #[error("replication was stopped manually: START REPLICA resumes it while the primary is up")]

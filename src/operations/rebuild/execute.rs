@@ -27,7 +27,12 @@ const CANCEL_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 pub(crate) fn try_lock(context: &ClusterContext) -> Result<Option<Lock>> {
     let directory = Path::new(files::RUN_DIRECTORY);
     files::private_directory(directory)?;
-    Lock::try_take(&directory.join(format!("{}.rebuild.lock", context.resource.id)))
+    let lock = Lock::try_take(&directory.join(format!("{}.rebuild.lock", context.resource.id)))?;
+    if lock.is_some() {
+        // A cancellation was meant for the previous holder.
+        files::remove(&cancel_file(context))?;
+    }
+    Ok(lock)
 }
 
 /// Exists while an automatic rebuild is unfinished, and has its cause.
@@ -48,10 +53,8 @@ pub(crate) fn execute(context: &mut ClusterContext, request: &Request, plan: &Pl
             journal.keeps_old_data = request.old == OldData::Keep;
         })?;
     }
-    let copied =
-        take_out_of_service(context, &request.trigger, &plan.from).and_then(|()| copy(context, request, &plan.from));
-    files::remove(&cancel_file(context))?;
-    copied?;
+    take_out_of_service(context, &request.trigger, &plan.from)?;
+    copy(context, request, &plan.from)?;
     // The node must return to service in any case.
     if let Err(error) = record(context, &request.trigger, &plan.from) {
         output::say_wrapped(

@@ -165,7 +165,6 @@ fn cancel(context: &ClusterContext) -> Result<Health> {
         "Waiting for the rebuild of {node} to stop. One that has all its data already is completed."
     ));
     Deadline::after(CANCEL_TIMEOUT).poll("the end of the rebuild", POLL_INTERVAL, || try_lock(context))?;
-    files::remove(&execute::cancel_file(context))?;
     output::say(&format!("No rebuild of {node} is running now: see baton status."));
     Ok(Health::Fine)
 }

@@ -76,6 +76,7 @@ impl Data {
                 Work::Repair(condition) => repair(context, condition.as_ref(), report.damage.as_ref()),
             };
             backoff.begin_next();
+            report.damage.take_if(|_| result.is_ok());
             self.waiting = result.as_ref().err().map(Error::to_string);
         }
         report.waiting.clone_from(&self.waiting);

@@ -1,12 +1,13 @@
 //! A replica cannot receive from a primary that is up.
 
+use lab::Fault::Kill;
 use lab::family::{Words, both};
 
 use super::healing::LAST_REPAIR;
 use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, release};
-use crate::script::Expect::{PrimaryOn, Prints, Says, Whole};
-use crate::script::Step::{Expect, Shell, Sql, Write};
-use crate::script::Who::{Primary, Replica};
+use crate::script::Expect::{CaughtUp, PrimaryOn, Prints, Says, Whole};
+use crate::script::Step::{Baton, CleanUp, Expect, Hit, Pause, Resume, Shell, Sql, Write};
+use crate::script::Who::{Primary, Replica, Sibling};
 
 const SMALL_PACKETS: Words = Words {
     mariadb: "SET GLOBAL slave_max_allowed_packet = 65536; STOP SLAVE IO_THREAD; START SLAVE IO_THREAD",
@@ -61,6 +62,26 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(PrimaryOn(Replica)),
             Sql(Primary, REMOVE_CHANNEL),
             Write(3),
+            Expect(Whole),
+        ],
+    },
+    Scenario {
+        name: "binary-log-begins-too-late",
+        story: "a replica returns to a new primary that was copied at the replica's position, and lacks that GTID in its binary log",
+        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        bound: 5,
+        script: &[
+            CleanUp,
+            Pause,
+            Expect(CaughtUp(Replica)),
+            Baton(Sibling, "rebuild {sibling} --yes --discard-old"),
+            Expect(Whole),
+            KEEP_REPLICA_AWAY,
+            Resume,
+            Write(2),
+            Hit(Primary, Kill),
+            Expect(PrimaryOn(Sibling)),
+            LET_REPLICA_COME,
             Expect(Whole),
         ],
     },

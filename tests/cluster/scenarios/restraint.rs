@@ -44,7 +44,7 @@ const COPIES_SLOWLY: Step = Steps(&[
 ]);
 const BAD_OPTION: Words = both("printf '[mysqld]\\nno_such_option\\n' >/etc/mysql/conf.d/bad.cnf");
 const RESCUE_SERVER: Words = both(
-    "systemd-run --collect --unit rescue $(command -v mariadbd || command -v mysqld) --no-defaults --user=mysql --datadir=/var/lib/mysql \
+    "systemd-run --collect --unit rescue-db $(command -v mariadbd || command -v mysqld) --no-defaults --user=mysql --datadir=/var/lib/mysql \
      --socket=/tmp/rescue --skip-networking --skip-log-bin --loose-mysqlx=OFF --loose-skip-slave-start --event-scheduler=OFF",
 );
 /// Makes every start of a virtual IP fail.
@@ -151,7 +151,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Replica, both("rm /etc/mysql/conf.d/bad.cnf")),
             Write(20),
             status_says(&[both("a server that Pacemaker did not start")]),
-            Shell(Replica, both("systemctl stop rescue")),
+            Shell(Replica, both("systemctl stop rescue-db")),
             status_says(&[both("files in /var/lib/mysql were changed")]),
             Expect(Whole),
         ],

@@ -65,9 +65,10 @@ pub(crate) fn is_left_behind(resource: &Resource<'_>, server: &Server, record: &
     })
 }
 
-/// A receiver that no reconnection gets past an event.
+/// A replica that no reconnection gets past an event.
 pub(crate) fn corrupt_event(resource: &Resource<'_>, server: &Server) -> Option<Reason> {
-    let error = server.link.as_ref()?.receiver_error.as_ref();
+    let link = server.link.as_ref()?;
+    let error = link.applier_error.as_ref().or(link.receiver_error.as_ref());
     let error = error.filter(|it| it.is_bad_event() && server.should_reconnect())?;
     let position = server.gtids.resume_position().to_string();
     let duration = resource.store.unchanged_for("bad-event", &position).ok()?;

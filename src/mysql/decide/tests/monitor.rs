@@ -335,7 +335,7 @@ fn a_full_server_keeps_running_and_yields_only_to_a_successor() {
             },
             String::new(),
         );
-        let full_disk = Some(crate::mysql::decide::monitor::FullDisk { place, has_successor });
+        let full_disk = Some(FullDisk { place, has_successor });
         let verdict = report(View {
             full_disk,
             ..view(&hangs, &record)
