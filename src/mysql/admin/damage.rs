@@ -52,7 +52,8 @@ pub(super) fn update(resource: &str, datadir: &Path, message: Option<&str>) -> R
 }
 
 pub(super) fn describe(datadir: &Path, message: &str) -> FileDamage {
-    let table = table_stem(datadir, message).map(|stem| tables::decoded(&stem.replace('/', ".")));
+    let table = table_stem(datadir, message)
+        .map(|stem| tables::decoded(&stem.split('#').next().unwrap_or_default().replace('/', ".")));
     FileDamage {
         table,
         message: message.to_owned(),
@@ -73,7 +74,7 @@ fn identity(datadir: &Path, stem: Option<&str>) -> Result<String> {
 
 /// A message has the path of a table, or only the ID of its tablespace.
 fn table_stem(datadir: &Path, message: &str) -> Option<String> {
-    for word in message.split([' ', '\'', '`', ',']) {
+    for word in message.replace("`.`", "/").split([' ', '\'', '`', ',']) {
         let stem = word.trim_start_matches("./").split('.').next().unwrap_or_default();
         if stem
             .split_once('/')
@@ -127,6 +128,8 @@ mod tests {
             ),
             ("page number 16 in space 2, space name app/t, which is", Some("app.t")),
             ("read of page [page id: space=7, page number=20]", Some("app.a-b")),
+            ("Record in index `k` of table `app`.`t` was not found", Some("app.t")),
+            ("File './app/t#P#p1.ibd' is corrupted", Some("app.t")),
             ("Inconsistent tablespace ID in file .//undo001", None),
         ] {
             assert_eq!(describe(datadir.path(), message).table.as_deref(), table);

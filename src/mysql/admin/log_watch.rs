@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::mysql::config;
 use crate::mysql::reseed;
 use crate::mysql::server::error_log::{self, Cursor, Event};
-use crate::mysql::server::{daemon, datadir, disk};
+use crate::mysql::server::{daemon, datadir, disk, recovery_files};
 use crate::mysql::state::{CRASH_WINDOW_MINUTES, Liveness, NodeReport};
 use crate::output;
 use crate::sys::files;
@@ -54,10 +54,8 @@ impl LogWatch {
             ..NodeReport::default()
         };
         if report.damage.is_none() && has_failed_to_start && !findings.has_host_fault {
-            report.damage = findings
-                .startup_damage
-                .as_ref()
-                .map(|it| damage::describe(&config.datadir, it));
+            let message = recovery_files::missing(&config).or(findings.startup_damage.clone());
+            report.damage = message.map(|it| damage::describe(&config.datadir, &it));
         }
         if files::used_percent(&config.datadir).is_ok_and(|it| it >= disk::NEARLY_FULL_PERCENT) {
             report.kept_data = reseed::kept(resource, node)?
@@ -86,6 +84,8 @@ impl Findings {
         let Some((event, message)) = error_log::parse(line) else {
             return;
         };
+        // A tuple has the values of a row.
+        let message = message.split(": TUPLE").next().unwrap_or_default();
         let sentence = message
             .split(". ")
             .next()
@@ -103,6 +103,7 @@ impl Findings {
             }
             Event::ShuttingDown | Event::Abort => self.is_up = false,
             Event::HostFault => self.has_host_fault = true,
+            Event::LostRedo => _ = self.damage.get_or_insert(message),
             Event::Damage if self.is_up => _ = self.damage.get_or_insert(message),
             Event::Damage | Event::StartupDamage => _ = self.startup_damage.get_or_insert(message),
         }

@@ -32,7 +32,8 @@ pub(crate) enum Reason {
     #[error("the server responds, but cannot write to its disk: {0}")]
     DiskStuck(String),
     #[error(
-        "the disk is full: {0}; enlarge the file system, or delete files other than the server's. PURGE BINARY LOGS works only once there is some space"
+        "the disk is full: {0}; enlarge the file system, or delete files other than the server's. It resumes writing up \
+         to a minute later, and only then does PURGE BINARY LOGS work"
     )]
     DiskFull(String),
     #[error("a hung disk will not be detected (write_timeout), because the agent is not allowed to write: {0}")]

@@ -17,7 +17,7 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Uid, setgid, setgroups, setsid, setuid};
 
-use super::{plugins, socket_lock, watched};
+use super::{socket_lock, watched};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::config::configured::Configured;
@@ -26,7 +26,6 @@ use crate::mysql::state::Liveness;
 use crate::ocf::log;
 use crate::sys::command::{Command, SAFE_PATH};
 use crate::sys::deadline::Deadline;
-use crate::sys::files;
 use crate::sys::passwd::{self, Account};
 use crate::sys::process::{self, Process};
 
@@ -283,18 +282,6 @@ pub(crate) fn configured_options(config: &Config, deadline: Deadline) -> Result<
 pub(crate) fn options(config: &Config) -> Result<Configured> {
     let printed = configured_options(config, Deadline::after(Duration::from_secs(60)))?;
     Ok(Configured::parse(&printed))
-}
-
-/// The last errors of the server's log, for an exit reason.
-pub(crate) fn log_tail(config: &Config) -> String {
-    let text = files::tail(&config.log, 4096).unwrap_or_default();
-    let mut lines = plugins::without_duplicate_loads(&text);
-    lines.retain(|line| line.contains("[ERROR]"));
-    lines.drain(..lines.len().saturating_sub(3));
-    match lines.is_empty() {
-        true => format!("see {}", config.log.display()),
-        false => format!("{}: {}", config.log.display(), lines.join(" | ")),
-    }
 }
 
 /// The server process to end. Whoever can write to the data directory may make another program lock a file there: only a process

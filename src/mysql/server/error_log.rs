@@ -4,13 +4,14 @@ use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use super::plugins;
 use crate::sys::files;
 
 /// Of a log that grows faster than it is read, only so many of the newest bytes are read.
 const MAX_BACKLOG: u64 = 16 << 20;
 
 /// Errors that show damage, each by its start and a later part. The start matters because other errors quote rows and statements.
-const DAMAGE: [(&str, &str); 16] = [
+const DAMAGE: [(&str, &str); 17] = [
     ("Failed to read page ", ""),
     ("File '", "' is corrupted"),
     ("Database page corruption on disk", ""),
@@ -23,16 +24,23 @@ const DAMAGE: [(&str, &str); 16] = [
     ("Could not find a valid tablespace file", ""),
     ("Flagged corruption of ", ""),
     ("Corrupted page ", ""),
-    ("Page [page id", "is in the future"),
+    ("Record in index ", "was not found on update"),
+    ("File ", "'read' returned OS error"),
     ("Incorrect information in file", ".frm"),
     ("Table '", "repair failed"),
     ("Couldn't repair table", ""),
 ];
+/// Pages that are newer than the redo log, in the words of MariaDB and MySQL. No crash recovery repairs that.
+const LOST_REDO: [(&str, &str); 2] = [("Page [", "is in the future"), ("Tablespace '", "is in the future")];
 /// Errors that show damage if the start fails.
-const STARTUP_DAMAGE: [(&str, &str); 14] = [
+const STARTUP_DAMAGE: [(&str, &str); 18] = [
     ("Plugin initialization aborted", "corrupt"),
     ("The ", "is of a different size"),
     ("Failed to open the undo tablespace", ""),
+    ("Can't create UNDO tablespace", "already exists"),
+    ("File ", "'open' returned OS error 71"),
+    ("Initialization of the server's UUID failed", ""),
+    ("The redo log file ", "corrupt"),
     ("Invalid redo log ", ""),
     ("Missing ", "redo log file"),
     ("Missing FILE_CHECKPOINT", ""),
@@ -45,7 +53,15 @@ const STARTUP_DAMAGE: [(&str, &str); 14] = [
     ("Can't init tc log", ""),
     ("Found ", "prepared transactions"),
 ];
-/// Causes of those errors that new data would not remove.
+/// The last errors of a failed start, whatever its cause.
+const CONSEQUENCES: [&str; 5] = [
+    "] Aborting",
+    "Data Dictionary initialization failed",
+    "Failed to initialize DD",
+    "as a STORAGE ENGINE failed",
+    "unsupported storage engine",
+];
+/// Causes of a failed start that new data would not remove.
 const HOST_FAULTS: [&str; 7] = [
     "Permission denied",
     "access rights",
@@ -64,6 +80,7 @@ pub(crate) enum Event {
     /// A failed assertion, or a signal that the server could still report.
     Abort,
     Damage,
+    LostRedo,
     StartupDamage,
     HostFault,
 }
@@ -86,6 +103,7 @@ pub(crate) fn parse(line: &str) -> Option<(Event, &str)> {
             Event::Abort
         }
         Some("[ERROR]") if HOST_FAULTS.iter().any(|it| message.contains(it)) => Event::HostFault,
+        Some("[ERROR]") if LOST_REDO.iter().any(matches) => Event::LostRedo,
         // The files of an interrupted ALTER TABLE have no rows that matter.
         Some("[ERROR]") if DAMAGE.iter().any(matches) && !message.contains("#sql") => Event::Damage,
         Some("[ERROR]") if STARTUP_DAMAGE.iter().any(matches) => Event::StartupDamage,
@@ -99,6 +117,29 @@ pub(crate) fn parse(line: &str) -> Option<(Event, &str)> {
         _ => return None,
     };
     Some((event, message))
+}
+
+/// The last errors since the server's last start, for an exit reason.
+pub(crate) fn last_errors(log: &Path) -> String {
+    let text = files::tail(log, 1 << 17).unwrap_or_default();
+    let mut lines = plugins::without_duplicate_loads(&text);
+    let start = lines
+        .iter()
+        .rposition(|line| matches!(parse(line), Some((Event::Starting, _))));
+    lines.drain(..start.unwrap_or_default());
+    lines.retain(|line| line.contains("[ERROR]"));
+    while lines.len() > 1
+        && lines
+            .last()
+            .is_some_and(|line| CONSEQUENCES.iter().any(|it| line.contains(it)))
+    {
+        lines.pop();
+    }
+    lines.drain(..lines.len().saturating_sub(3));
+    match lines.is_empty() {
+        true => format!("see {}", log.display()),
+        false => format!("{}: {}", log.display(), lines.join(" | ")),
+    }
 }
 
 /// How far the log has been read.

@@ -7,7 +7,7 @@ use std::process::{Child, ExitStatus};
 use std::time::Duration;
 
 use super::unit::{self, Unit};
-use super::{connect, daemon, observe, plugins};
+use super::{connect, daemon, error_log, observe, plugins};
 use crate::error::{During, Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::decide::start::Recovery;
@@ -61,7 +61,7 @@ impl Launched {
     }
 
     fn failure(&self, config: &Config, status: ExitStatus) -> Error {
-        let words = daemon::log_tail(config);
+        let words = error_log::last_errors(&config.log);
         let how = if status.signal().is_some() { CRASHED } else { ENDED };
         let reason = match self {
             // systemd could not set the process up, so the log has only the errors of earlier starts.
@@ -272,7 +272,7 @@ fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launche
                 Seen::Absent if child.is_some() => Ok(None),
                 Seen::Absent => Err(Error::State(format!(
                     "the server that was already running has exited; {}",
-                    daemon::log_tail(config)
+                    error_log::last_errors(&config.log)
                 ))),
             }
         },

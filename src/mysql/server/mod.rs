@@ -16,6 +16,7 @@ pub(super) mod outdated;
 pub(super) mod owner;
 mod plugins;
 pub(super) mod read_only;
+pub(crate) mod recovery_files;
 pub(super) mod reserve;
 pub(super) mod rotation;
 pub(super) mod row_changes;

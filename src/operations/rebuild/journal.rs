@@ -24,6 +24,8 @@ pub(crate) struct Journal {
     pub(super) was_canceled: bool,
     /// Whether the last attempt keeps the old data until an administrator deletes it.
     pub(crate) keeps_old_data: bool,
+    /// The message about the corrupt page that the last one was to replace.
+    pub(crate) replaced_page: Option<String>,
 }
 
 fn path(context: &ClusterContext) -> PathBuf {

@@ -142,7 +142,11 @@ fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: O
         let description = format!("removed errant transactions that changed no rows ({})", errant.count());
         return record(context, Action::ErrantRemoved, description);
     }
+    let page = damage
+        .map(|it| it.message.clone())
+        .filter(|it| it.contains("page number="));
     let diagnosis = Diagnosis {
+        has_copied_damage: page.is_some() && page == Journal::load(context)?.replaced_page,
         code: condition.map_or(Code::Other, |it| it.code),
         is_damaged,
         comparison: match replica.dispensable_surplus() {
@@ -153,34 +157,32 @@ fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: O
         past: replica.past()?,
         rows_may_differ: verify::record::Record::read(&context.configuration, id).may_differ(node),
     };
-    match treatment(&diagnosis) {
-        Treatment::Wait(why) => Err(Error::State(format!(
-            "{node} waits for an administrator, because {why}"
-        ))),
-        Treatment::Rebuild(cause) => {
-            let follows_failover = cause == Cause::ReceivedLate || diagnosis.past.was_succeeded && !is_damaged;
-            let trigger = Trigger::SelfHealing {
-                cause: describe(cause, id, damage),
-                follows_failover,
-            };
-            rebuild_node(
-                context,
-                trigger,
-                if is_damaged {
-                    OldData::Keep
-                } else {
-                    OldData::KeepUntilNextTime
-                },
-            )
+    let cause = match treatment(&diagnosis) {
+        Treatment::Wait(why) => {
+            return Err(Error::State(format!(
+                "{node} waits for an administrator, because {why}"
+            )));
         }
-    }
+        Treatment::Rebuild(cause) => cause,
+    };
+    let trigger = Trigger::SelfHealing {
+        cause: describe(cause, id, damage),
+        follows_failover: cause == Cause::ReceivedLate || diagnosis.past.was_succeeded && !is_damaged,
+    };
+    let old = if is_damaged {
+        OldData::Keep
+    } else {
+        OldData::KeepUntilNextTime
+    };
+    rebuild_node(context, trigger, old)?;
+    Journal::update(context, |journal| journal.replaced_page = page)
 }
 
 fn describe(cause: Cause, resource: &str, damage: Option<&FileDamage>) -> String {
     match cause {
         Cause::DamagedFiles => {
             let subject = damage.map_or("a table is corrupt".to_owned(), FileDamage::subject);
-            format!("{subject} in its previous data, which is kept in .baton/old in the data directory")
+            format!("{subject} in its previous data, which is kept under .baton in the data directory")
         }
         Cause::Uncommitted(count) => format!(
             "its time as primary had ended with transactions that no client saw committed ({count}); they are archived in {}/archive",

@@ -19,6 +19,8 @@ pub(super) struct Diagnosis {
     /// Of its condition.
     pub(super) code: Code,
     pub(super) is_damaged: bool,
+    /// The same page was corrupt before the last rebuild. MySQL's clone plugin verifies no checksums.
+    pub(super) has_copied_damage: bool,
     pub(super) comparison: Comparison,
     pub(super) past: Past,
     /// According to `baton verify`.
@@ -53,6 +55,11 @@ pub(super) fn treatment(node: &Diagnosis) -> Treatment {
     };
     if node.rows_may_differ {
         return Treatment::Wait("its rows may differ, according to the last baton verify");
+    }
+    if node.has_copied_damage {
+        return Treatment::Wait(
+            "the same page was corrupt before its last rebuild, so its donor's file is probably corrupt too",
+        );
     }
     let errant_explains = !node.past.has_unrelated_skip
         && matches!(
@@ -108,6 +115,7 @@ mod tests {
         let mut node = Diagnosis {
             code,
             is_damaged: false,
+            has_copied_damage: false,
             comparison,
             past: Past::default(),
             rows_may_differ: false,
@@ -147,6 +155,8 @@ mod tests {
         );
         assert_eq!(cause(ServerDown, Code::Other, covered), Some(Cause::DamagedFiles));
         assert_eq!(cause(ServerDown, Code::Other, damaged), None);
+        let copied = |it: &mut Diagnosis| (it.is_damaged, it.has_copied_damage) = (true, true);
+        assert_eq!(cause(Dispensable(Surplus::Nothing), Code::Other, copied), None);
         assert_eq!(cause(MayHaveOnlyCopy, Code::Other, covered), None);
         assert_eq!(
             cause(ServerDown, Code::ReceiverFailed, |it| it.past.is_covered = true),

@@ -134,6 +134,25 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
+        name: "recovery-logs-lost",
+        story: "a replica crashes and loses its redo log, and later an undo log: it is rebuilt instead of running with wrong rows",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            FORGET_OLD,
+            Shell(
+                Replica,
+                both("cd /var/lib/mysql && rm -f ib_logfile0 ?innodb_redo/* && pkill -KILL --exact 'mariadbd|mysqld'"),
+            ),
+            HEALS_AND_KEEPS_DATA,
+            Shell(
+                Replica,
+                both("rm /var/lib/mysql/undo*001 && pkill -KILL --exact 'mariadbd|mysqld'"),
+            ),
+            HEALS_AND_KEEPS_DATA,
+        ],
+    },
+    Scenario {
         name: "server-keeps-crashing",
         story: "a replica's server aborts three times: the status says so",
         runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],

@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use super::{Host, store};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::dialect::rescue::Rescue;
 use crate::mysql::gtid::Position;
-use crate::mysql::node::{BackupNote, Database, LocalServer, Source};
+use crate::mysql::node::{BackupNote, Database, LocalServer, Source, Store};
 use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{
-    binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, reserve, stop_replication,
+    binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, recovery_files, reserve,
+    stop_replication,
 };
 use crate::mysql::state::{Disk, Epoch, Liveness, LogEnd, Record, Seen, Server};
 use crate::ocf::log;
@@ -89,6 +90,15 @@ impl LocalServer for Host<'_> {
     }
 
     fn launch(&self, recovery: Recovery) -> Result<Server> {
+        // A restored backup may lack these files for a good reason.
+        if !self.record()?.is_new()
+            && let Some(what) = recovery_files::missing(self.config)
+        {
+            return Err(Error::NeedsRebuild(format!(
+                "{what}, so its rows would be wrong: restore that, or run `baton rebuild`. If this is the only copy, start it once \
+                 with innodb_force_recovery=1"
+            )));
+        }
         launch::launch(self.context, self.config, recovery)
     }
 
