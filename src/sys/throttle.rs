@@ -1,5 +1,6 @@
 //! Limits the rate of a transfer.
 
+use std::num::NonZeroU64;
 use std::time::{Duration, Instant};
 
 use super::deadline::Deadline;
@@ -14,22 +15,19 @@ pub(crate) struct Throttle {
 }
 
 impl Throttle {
-    /// A rate of 0 is no limit.
-    pub(crate) fn new(mib_per_second: u64) -> Throttle {
+    pub(crate) fn new(mib_per_second: NonZeroU64) -> Throttle {
         Throttle {
-            bytes_per_second: mib_per_second.saturating_mul(1 << 20) as f64,
+            bytes_per_second: mib_per_second.get().saturating_mul(1 << 20) as f64,
             due: Instant::now(),
         }
     }
 
     /// Waits for as long as these bytes take.
     pub(crate) fn pass(&mut self, bytes: u64) {
-        if self.bytes_per_second > 0.0 {
-            self.due += self.due.elapsed().saturating_sub(MAX_BURST);
-            self.due += Duration::from_secs_f64(bytes as f64 / self.bytes_per_second);
-            let wait = self.due.saturating_duration_since(Instant::now());
-            Deadline::after(wait).pause(wait);
-        }
+        self.due += self.due.elapsed().saturating_sub(MAX_BURST);
+        self.due += Duration::from_secs_f64(bytes as f64 / self.bytes_per_second);
+        let wait = self.due.saturating_duration_since(Instant::now());
+        Deadline::after(wait).pause(wait);
     }
 }
 
@@ -40,7 +38,7 @@ mod tests {
     #[test]
     fn a_mebibyte_takes_a_tenth_of_a_second_at_ten_per_second() {
         let began = Instant::now();
-        let mut throttle = Throttle::new(10);
+        let mut throttle = Throttle::new(NonZeroU64::new(10).unwrap());
         (0..16).for_each(|_| throttle.pass(1 << 16));
         assert!(began.elapsed() >= Duration::from_millis(99));
     }

@@ -44,6 +44,7 @@ impl LogWatch {
         let findings = &mut self.findings;
         // There is no log before the first start, and during a rotation.
         let _ = self.cursor.advance(&config.log, |line| findings.add(line));
+        findings.has_host_fault &= !findings.is_up;
         findings
             .crashes
             .retain(|at| at.elapsed().as_secs() < 60 * CRASH_WINDOW_MINUTES);
@@ -73,7 +74,7 @@ struct Findings {
     is_up: bool,
     damage: Option<String>,
     startup_damage: Option<String>,
-    /// Since the last start.
+    /// Since the last start, or for a running server, since the last report.
     has_host_fault: bool,
     crashes: Vec<Instant>,
     crash_message: Option<String>,
@@ -104,7 +105,7 @@ impl Findings {
             Event::ShuttingDown | Event::Abort => self.is_up = false,
             Event::HostFault => self.has_host_fault = true,
             Event::LostRedo => _ = self.damage.get_or_insert(message),
-            Event::Damage if self.is_up => _ = self.damage.get_or_insert(message),
+            Event::Damage if self.is_up && !self.has_host_fault => _ = self.damage.get_or_insert(message),
             Event::Damage | Event::StartupDamage => _ = self.startup_damage.get_or_insert(message),
         }
     }

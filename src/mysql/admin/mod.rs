@@ -1,6 +1,5 @@
 //! Server access for administration: what the `baton` commands read and change outside of any OCF action.
 
-pub(crate) mod activity;
 pub(crate) mod damage;
 pub(crate) mod drain;
 mod gather;
@@ -11,4 +10,5 @@ pub(crate) mod options;
 pub(crate) mod overview;
 pub(crate) mod provision;
 pub(crate) mod repair;
+pub(crate) mod retry;
 pub(crate) mod tuning;

@@ -40,7 +40,8 @@ const DAMAGED_TABLE: [u32; 14] = [
 
 impl ThreadError {
     pub(crate) fn is_damaged_table(&self) -> bool {
-        DAMAGED_TABLE.contains(&self.code) || self.code == 1030 && self.text.contains("Tablespace is missing")
+        let engine_errors = ["Tablespace is missing", "wrong checksum", "File too short"];
+        DAMAGED_TABLE.contains(&self.code) || self.code == 1030 && engine_errors.iter().any(|it| self.text.contains(it))
     }
 
     /// Whether the source's binary log cannot supply what this receiver needs.

@@ -144,7 +144,7 @@ pub(crate) enum Reason {
     ReceivedBeyondPrimary { primary: String, extra: Position },
     #[error(
         "quarantined: rows may be missing, because this node crashed while running without \
-         innodb_flush_log_at_trx_commit=1; rebuild this node from the primary"
+         innodb_flush_log_at_trx_commit=1, or its InnoDB files are damaged; rebuild this node from the primary"
     )]
     DamagedTables,
     #[error(

@@ -55,3 +55,12 @@ pub(crate) fn damage(risk: &Risk, boot_id: &str) -> Option<Damage> {
         booted.then(|| Damage::History(risk.setting.clone()))
     }
 }
+
+/// Whether a MariaDB replica that has just started has transactions in its binary log that its tables lack, as after damage to its
+/// redo log. `gtid_slave_pos` is committed with the rows. It may be one transaction behind, because DDL updates it afterwards.
+pub(crate) fn lost_applied_rows(server: &Server, record: &Record) -> bool {
+    let replicated = server
+        .gtids
+        .without_own(server.server_id, &server.server_uuid, &Position::default());
+    record.has_followed() && replicated.resume_position().count_beyond(&server.gtids.applied()) > 1
+}

@@ -1,6 +1,7 @@
 //! The node that needs the data of a MariaDB server: publishes a request, and unpacks what arrives.
 
 use std::io::{BufRead, ErrorKind, Read};
+use std::num::NonZeroU64;
 use std::path::Path;
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ const ANSWER: Duration = Duration::from_secs(15);
 const CALLS: usize = 4;
 /// How long the report of a failed donor may take to arrive. An older release sends none.
 const REPORT: Duration = Duration::from_secs(3);
+const LOCK_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const STEP: Duration = Duration::from_millis(200);
 
 /// Unpacks a copy from `from` into the directory for new data, and makes it ready. `call` makes Pacemaker call that node's agent, and
@@ -68,15 +70,17 @@ pub(super) fn take(
         return Err(Error::State(donor_error().unwrap_or(text)));
     }
     make_room(total)?;
+    let target = new_data(&config.datadir);
     let mut counted = Counted {
+        target: &target,
+        next_lock_check: Deadline::after(LOCK_CHECK_INTERVAL),
         stream,
         progress: Progress { done: 0, total },
         tell,
-        throttle: Throttle::new(config.rebuild_max_rate),
+        throttle: NonZeroU64::new(config.rebuild_max_rate).map(Throttle::new),
         canceled: None,
         broken: None,
     };
-    let target = new_data(&config.datadir);
     let unpacked = unpack(config, &target)?.feed(&mut counted, Deadline::after(LONGEST));
     counted.canceled.map_or(Ok(()), Err)?;
     if let Some(how) = counted.broken {
@@ -159,12 +163,31 @@ fn greet(stream: &mut Accepted, proof: &Hmac<Sha256>) -> Option<u64> {
     Some(u64::from_be_bytes(total))
 }
 
+/// `mariadb-backup` sends these files after those of InnoDB, while it blocks DDL and writes to other engines.
+fn donor_may_hold_locks(copy: &Path) -> bool {
+    let list = |path: &Path| {
+        std::fs::read_dir(path)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|it| it.path())
+    };
+    let mut files = list(copy).flat_map(|schema| list(&schema));
+    files.any(|file| {
+        ["frm", "MYD", "MYI", "ARZ"]
+            .iter()
+            .any(|it| file.extension() == Some(it.as_ref()))
+    })
+}
+
 /// Tells how much has arrived.
 struct Counted<'a> {
     stream: Accepted,
     progress: Progress,
     tell: OnProgress<'a>,
-    throttle: Throttle,
+    throttle: Option<Throttle>,
+    target: &'a Path,
+    next_lock_check: Deadline,
     canceled: Option<Error>,
     /// Why nothing more arrives.
     broken: Option<ErrorKind>,
@@ -180,7 +203,13 @@ impl Read for Counted<'_> {
             self.canceled = Some(error);
             return Err(ErrorKind::ConnectionAborted.into());
         }
-        self.throttle.pass(length as u64);
+        if self.next_lock_check.expired() {
+            self.throttle.take_if(|_| donor_may_hold_locks(self.target));
+            self.next_lock_check = Deadline::after(LOCK_CHECK_INTERVAL);
+        }
+        if let Some(throttle) = &mut self.throttle {
+            throttle.pass(length as u64);
+        }
         Ok(length)
     }
 }

@@ -33,7 +33,7 @@ const DAMAGE: [(&str, &str); 17] = [
 /// Pages that are newer than the redo log, in the words of MariaDB and MySQL. No crash recovery repairs that.
 const LOST_REDO: [(&str, &str); 2] = [("Page [", "is in the future"), ("Tablespace '", "is in the future")];
 /// Errors that show damage if the start fails.
-const STARTUP_DAMAGE: [(&str, &str); 18] = [
+const STARTUP_DAMAGE: [(&str, &str); 19] = [
     ("Plugin initialization aborted", "corrupt"),
     ("The ", "is of a different size"),
     ("Failed to open the undo tablespace", ""),
@@ -41,6 +41,7 @@ const STARTUP_DAMAGE: [(&str, &str); 18] = [
     ("File ", "'open' returned OS error 71"),
     ("Initialization of the server's UUID failed", ""),
     ("The redo log file ", "corrupt"),
+    ("undo tablespace ", "Creating system tablespace"),
     ("Invalid redo log ", ""),
     ("Missing ", "redo log file"),
     ("Missing FILE_CHECKPOINT", ""),
@@ -104,6 +105,8 @@ pub(crate) fn parse(line: &str) -> Option<(Event, &str)> {
         }
         Some("[ERROR]") if HOST_FAULTS.iter().any(|it| message.contains(it)) => Event::HostFault,
         Some("[ERROR]") if LOST_REDO.iter().any(matches) => Event::LostRedo,
+        // With a path, this only announces the check of a MyISAM or Aria table after a crash.
+        Some("[ERROR]") if matches(&("Table '", "is marked as crashed")) && !message.contains('/') => Event::Damage,
         // The files of an interrupted ALTER TABLE have no rows that matter.
         Some("[ERROR]") if DAMAGE.iter().any(matches) && !message.contains("#sql") => Event::Damage,
         Some("[ERROR]") if STARTUP_DAMAGE.iter().any(matches) => Event::StartupDamage,
@@ -198,6 +201,7 @@ mod tests {
                 "[ERROR] [MY-010041] [Server] Can't init tc log",
                 Some(Event::StartupDamage),
             ),
+            ("[ERROR] mariadbd: Table 'm' is marked as crashed", Some(Event::Damage)),
             ("UTC - mysqld got signal 6 ;", Some(Event::Abort)),
             ("[Note] /usr/sbin/mariadbd: ready for connections.", Some(Event::Ready)),
             ("[System] [MY-011323] [Server] X Plugin ready for connections.", None),

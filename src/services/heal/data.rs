@@ -49,9 +49,6 @@ impl Data {
         if context.topology() != Topology::SinglePrimary || !is_managed || !context.nodes().contains(&node) {
             return Ok(());
         }
-        if report.damage.is_none() {
-            delete_expired(context)?;
-        }
         let unfinished = files::read(&rebuild::marker(context))?;
         let is_damaged = report.damage.is_some();
         self.is_suspect =
@@ -84,7 +81,11 @@ impl Data {
     }
 }
 
-fn delete_expired(context: &ClusterContext) -> Result<()> {
+/// Kept data may have a good copy of what is damaged now.
+pub(super) fn delete_expired(context: &ClusterContext, report: &NodeReport) -> Result<()> {
+    if report.damage.is_some() || !context.nodes().contains(&context.own_name) {
+        return Ok(());
+    }
     for name in reseed::delete_expired(&context.resource, &context.own_name)? {
         record(
             context,
@@ -130,7 +131,9 @@ fn find_work(context: &ClusterContext, is_damaged: bool) -> Result<Option<Work>>
 fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: Option<&FileDamage>) -> Result<()> {
     let (id, node) = (&context.resource.id, &context.own_name);
     let replica = Replica::open(&context.resource, node)?;
+    let past = replica.past()?;
     let is_damaged = damage.is_some()
+        || past.has_lost_rows
         || condition.is_some_and(|it| it.code == Code::ApplierFailed && it.cure == Some(Cure::Rebuild));
     if !is_damaged
         && condition.is_some_and(|it| !it.quarantined)
@@ -154,7 +157,7 @@ fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: O
             Err(_) if is_damaged && !replica.responds() => Comparison::ServerDown,
             Err(error) => return Err(error),
         },
-        past: replica.past()?,
+        past,
         rows_may_differ: verify::record::Record::read(&context.configuration, id).may_differ(node),
     };
     let cause = match treatment(&diagnosis) {
@@ -167,7 +170,7 @@ fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: O
     };
     let trigger = Trigger::SelfHealing {
         cause: describe(cause, id, damage),
-        follows_failover: cause == Cause::ReceivedLate || diagnosis.past.was_succeeded && !is_damaged,
+        follows_failover: cause == Cause::ReceivedLate || past.was_succeeded && !is_damaged,
     };
     let old = if is_damaged {
         OldData::Keep

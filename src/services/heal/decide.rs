@@ -82,7 +82,7 @@ pub(super) fn treatment(node: &Diagnosis) -> Treatment {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Failed {
     ServerStart {
-        has_manual_work: bool,
+        has_obstacle: bool,
     },
     Server {
         keeps_aborting: bool,
@@ -98,7 +98,7 @@ pub(super) enum Failed {
 /// Whether a cleanup would disturb someone, or hide a fault without trying it again.
 pub(super) fn keeps_failure(failed: Failed) -> bool {
     match failed {
-        Failed::ServerStart { has_manual_work } => has_manual_work,
+        Failed::ServerStart { has_obstacle } => has_obstacle,
         Failed::Server { keeps_aborting } => keeps_aborting,
         Failed::DisplacedAddress => true,
         Failed::DisplacedReaderAddress { retries } => retries >= MAX_READER_RETRIES,

@@ -116,7 +116,7 @@ fn classify(context: &ClusterContext, report: &NodeReport, (id, operation): (&st
     let is_database = id == context.resource.id;
     if is_database && operation == "start" {
         Failed::ServerStart {
-            has_manual_work: report.waiting.is_some(),
+            has_obstacle: report.waiting.is_some(),
         }
     } else if is_database {
         Failed::Server {

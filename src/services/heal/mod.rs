@@ -9,8 +9,8 @@ use std::time::Duration;
 use super::report::Publisher;
 use crate::context::ClusterContext;
 use crate::error::Result;
-use crate::mysql::admin::activity;
 use crate::mysql::admin::overview::NodeReport;
+use crate::mysql::admin::retry;
 use crate::mysql::repairs::{self, Action};
 use crate::output;
 use crate::sys::clock;
@@ -43,9 +43,12 @@ impl Healer {
         }
         let (id, node) = (&context.resource.id, &context.own_name);
         if context.start_failure(node).is_some() && !context.runs_on(id, node) && context.is_ready(node) {
-            report.waiting = activity::manual_work(&context.resource, node)?;
+            report.waiting = retry::obstacle(&context.resource, node)?;
         }
-        let cleared = self.failures.step(context, report);
+        let cleared = self
+            .failures
+            .step(context, report)
+            .and(data::delete_expired(context, report));
         // Damage that fails a start must do so twice: the files may have been half restored the first time.
         if report.waiting.is_some()
             || self.failures.awaits_retry(id) && context.start_failure(node).is_some() && context.is_ready(node)

@@ -54,6 +54,13 @@ const HEALS_AND_KEEPS_DATA: Step = Steps(&[
 ]);
 const CORRUPT_REDO_LOG: Words =
     both("find /var/lib/mysql -name ib_logfile0 -o -name '#ib_redo*[0-9]' | xargs shred --iterations 1 --size 16K");
+/// Crash recovery takes the zeroed sector for the end of the log.
+const CRASH_WITH_HOLE_IN_REDO_LOG: Words = both(
+    r#"lsn=$(mariadb -Ne "SHOW STATUS LIKE 'Innodb_lsn_current'" | cut -f 2) && sleep 2 && cd /var/lib/mysql &&
+    first=$(od -An -j 8 -N 8 -t u8 --endian big ib_logfile0) && pkill -STOP --exact mariadbd &&
+    dd if=/dev/zero of=ib_logfile0 bs=1 count=512 conv=notrunc,fsync seek=$((12288 + (lsn - first) % ($(stat -c %s ib_logfile0) - 12288))) &&
+    pkill -KILL --exact mariadbd"#,
+);
 const ABORT: Step = Steps(&[
     Expect(CaughtUp(Replica)),
     Shell(
@@ -149,6 +156,21 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 Replica,
                 both("rm /var/lib/mysql/undo*001 && pkill -KILL --exact 'mariadbd|mysqld'"),
             ),
+            HEALS_AND_KEEPS_DATA,
+        ],
+    },
+    Scenario {
+        name: "tables-behind-binary-log",
+        story: "a replica starts without an error, but has lost the end of its redo log, and later its GTID table",
+        runs: &[release(MARIADB, 2)],
+        bound: 5,
+        script: &[
+            FORGET_OLD,
+            Shell(Replica, CRASH_WITH_HOLE_IN_REDO_LOG),
+            HEALS_AND_KEEPS_DATA,
+            KEEP_REPLICA_AWAY,
+            Shell(Replica, both("rm /var/lib/mysql/mysql/gtid_slave_pos.ibd")),
+            LET_REPLICA_COME,
             HEALS_AND_KEEPS_DATA,
         ],
     },

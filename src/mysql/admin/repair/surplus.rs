@@ -9,7 +9,7 @@ use crate::mysql::agent::host::directory;
 use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, compare, is_covered, judge, was_succeeded};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::{binlog_copy, log_events, log_files, observe};
-use crate::mysql::state::Record;
+use crate::mysql::state::{Damage, Record};
 use crate::sys::clock;
 
 /// What this node's record says, also while its server is down.
@@ -19,6 +19,8 @@ pub(crate) struct Past {
     pub(crate) was_succeeded: bool,
     /// See [`is_covered`].
     pub(crate) is_covered: bool,
+    /// It has lost rows that it had applied as a replica.
+    pub(crate) has_lost_rows: bool,
     /// It has skipped transactions, and not because of errant ones.
     pub(crate) has_unrelated_skip: bool,
 }
@@ -67,6 +69,7 @@ impl Replica {
         Ok(Past {
             was_succeeded: epoch.as_ref().is_some_and(|epoch| was_succeeded(&record, epoch)),
             is_covered: epoch.as_ref().is_some_and(|epoch| is_covered(&record, epoch)),
+            has_lost_rows: record.has_followed() && record.damage == Some(Damage::Tables),
             has_unrelated_skip: record.skipped.is_some_and(|cause| !cause.contains("errant")),
         })
     }

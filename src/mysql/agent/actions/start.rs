@@ -5,7 +5,7 @@ use crate::error::{Error, Result};
 use crate::mysql::agent::replication::{acknowledge, follow};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::agent::upgrade;
-use crate::mysql::decide::start::{Recovery, damage, recovery, replicated};
+use crate::mysql::decide::start::{Recovery, damage, lost_applied_rows, recovery, replicated};
 use crate::mysql::server::datadir;
 use crate::mysql::state::{Damage, Epoch, Liveness, Record, Role, Server};
 use crate::ocf::{Outcome, log};
@@ -26,7 +26,11 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
         Liveness::Absent => {
             let recovery = recovery(&record, known, own_name, resource.config.policy);
             let recovery = before_launch(resource, recovery, &record, &epoch)?;
-            resource.server.launch(recovery)?
+            let server = resource.server.launch(recovery)?;
+            if lost_applied_rows(&server, &record) {
+                resource.remember(|record| (record.damage, record.quarantined) = (Some(Damage::Tables), true))?;
+            }
+            server
         }
     };
     // Again, because a launch may replace the data (MySQL's CLONE), or create them.
