@@ -33,12 +33,21 @@ pub(crate) fn forget(resource: &str) -> Result<()> {
 
 /// The known damage, or else that of a new message in the error log.
 pub(super) fn update(resource: &str, datadir: &Path, message: Option<&str>) -> Result<Option<FileDamage>> {
-    if let Some(noted) = store::load_file::<Noted>(&path(resource))? {
-        if noted.identity == identity(datadir, noted.stem.as_deref())? {
+    match store::load_file::<Noted>(&path(resource)) {
+        Ok(None) => {}
+        Ok(Some(noted)) if noted.identity == identity(datadir, noted.stem.as_deref())? => {
             return Ok(Some(noted.damage));
         }
         // The message may be from before the replacement.
-        return forget(resource).map(|()| None);
+        Ok(Some(_)) => return forget(resource).map(|()| None),
+        // The file exists only after damage.
+        Err(error) if error.is_unreadable() => {
+            return Ok(Some(FileDamage {
+                table: None,
+                message: error.to_string(),
+            }));
+        }
+        Err(error) => return Err(error),
     }
     let Some(message) = message else { return Ok(None) };
     let stem = table_stem(datadir, message);
