@@ -7,7 +7,9 @@ use lab::family::{Family, Words, both};
 
 use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{NewPrimary, PrimaryOn, Prints, Says, Whole};
-use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, In, Measure, Move, Shell, Steps, Write};
+use crate::script::Step::{
+    self, Baton, CleanUp, Cluster, Expect, In, Measure, Move, Pause, Resume, Shell, Steps, Write,
+};
 use crate::script::Who::{Primary, Replica};
 
 /// The data, on a disk in memory with little room left.
@@ -113,7 +115,10 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                     "ssh {primary} 'cat /dev/zero >/var/lib/mysql/filler' & cat /dev/zero >/var/lib/mysql/filler; wait",
                 ),
             ),
-            Write(30),
+            // Each write that times out leaves a blocked session. Like a pool, the clients stop short of max_connections.
+            Write(4),
+            Pause,
+            Write(26),
             Shell(Primary, SERVES_READS),
             Shell(Replica, SERVES_READS),
             Expect(Prints(
@@ -128,6 +133,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Replica, both("! test -e /var/lib/mysql/.baton/automatic")),
             Shell(Replica, MAKE_ROOM),
             Shell(Primary, MAKE_ROOM),
+            Resume,
             Expect(PrimaryOn(Replica)),
             Expect(Whole),
             Baton(Primary, "standby {primary} --yes"),
