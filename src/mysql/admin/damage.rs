@@ -10,7 +10,7 @@ use crate::error::Result;
 use crate::mysql::agent::host::directory;
 use crate::mysql::server::{datadir, tables};
 use crate::mysql::state::FileDamage;
-use crate::sys::files;
+use crate::sys::{files, tree};
 
 /// Where each InnoDB page has the ID of its tablespace.
 const SPACE_ID_OFFSET: u64 = 34;
@@ -93,14 +93,7 @@ fn table_stem(datadir: &Path, message: &str) -> Option<String> {
         }
     }
     let space: u32 = message.rsplit_once("space=")?.1.split(',').next()?.parse().ok()?;
-    let list = |path: &Path| {
-        std::fs::read_dir(path)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|it| it.path())
-    };
-    let mut files = list(datadir).flat_map(|schema| list(&schema));
+    let mut files = tree::in_subdirectories(datadir);
     let file = files
         .find(|file| space > 0 && file.extension().is_some_and(|it| it == "ibd") && space_id(file) == Some(space))?;
     Some(

@@ -19,6 +19,7 @@ use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::meeting::{Accepted, Listener, PORT};
 use crate::sys::throttle::Throttle;
+use crate::sys::tree;
 
 /// How long the other node may take to begin, and how often it is called.
 const ANSWER: Duration = Duration::from_secs(15);
@@ -165,15 +166,7 @@ fn greet(stream: &mut Accepted, proof: &Hmac<Sha256>) -> Option<u64> {
 
 /// `mariadb-backup` sends these files after those of InnoDB, while it blocks DDL and writes to other engines.
 fn donor_may_hold_locks(copy: &Path) -> bool {
-    let list = |path: &Path| {
-        std::fs::read_dir(path)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|it| it.path())
-    };
-    let mut files = list(copy).flat_map(|schema| list(&schema));
-    files.any(|file| {
+    tree::in_subdirectories(copy).any(|file| {
         ["frm", "MYD", "MYI", "ARZ"]
             .iter()
             .any(|it| file.extension() == Some(it.as_ref()))

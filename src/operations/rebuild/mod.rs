@@ -1,4 +1,4 @@
-//! `baton rebuild NODE`: new data for a node, copied from another one while that goes on.
+//! `baton rebuild NODE`: replaces a node's data with a copy from a donor, which stays online.
 
 mod execute;
 mod journal;
@@ -146,7 +146,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
         output::say_wrapped("", &format!("{error}. {next}"));
         return Ok(Health::Critical);
     }
-    // Somebody may have tried to start the server meanwhile.
+    // A start of the server may have failed during the copy.
     context.refresh()?;
     let health = resume(context, node)?;
     list_kept(context, node)?;
