@@ -4,6 +4,7 @@
 
 pub(crate) mod binlog;
 mod errors;
+mod hanging;
 mod relay;
 
 use std::net::IpAddr;
@@ -162,6 +163,7 @@ enum Driver {
 pub(crate) struct Connection {
     driver: Driver,
     address: Address,
+    timeout: Duration,
 }
 
 impl Connection {
@@ -207,6 +209,7 @@ impl Connection {
             Some(Ok(driver)) => Ok(Connection {
                 driver: Driver::Direct(driver),
                 address: address.clone(),
+                timeout: limit,
             }),
             Some(Err(error)) => Err(with_password_hint(classify(error, "connecting", address), login)),
             None => Err(silent(address, "connecting")),

@@ -66,6 +66,17 @@ fn only_a_receiver_that_an_interrupted_action_stopped_is_started(lab: &Lab) {
     lab.await_receiver(N2, "Yes");
     await_list(lab, &["n2", "n3"], 1);
     lab.monitor(N2).expect(0);
+
+    // The agent's STOP has timed out, and takes effect after the next monitor.
+    record = serde_json::from_str(&std::fs::read_to_string(&path).unwrap()).unwrap();
+    record["restarts_receiver"] = true.into();
+    std::fs::write(&path, record.to_string()).unwrap();
+    lab.monitor(N2).expect(0);
+    lab.stop_receiver(N2);
+    lab.monitor(N2);
+    lab.await_receiver(N2, "Yes");
+    await_list(lab, &["n2", "n3"], 1);
+    lab.monitor(N2).expect(0);
     lab.stop_receiver(N2);
     lab.monitor(N2).warns(0, &["was stopped manually"]);
 }

@@ -274,6 +274,10 @@ impl Store for FakeNode {
         if what == "blocks-peer" {
             return self.blocks_peer_for(so == "true");
         }
+        // A simulated statement ends with its action.
+        if what == "restarts-receiver" {
+            return Ok(Duration::MAX);
+        }
         if what != "waiting" || so.is_empty() {
             return Ok(Duration::ZERO);
         }

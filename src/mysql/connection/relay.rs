@@ -63,7 +63,11 @@ impl Connection {
     /// The session with the server at `address` that the process behind `socket` holds.
     pub(crate) fn relayed(address: Address, socket: PathBuf, timeout: Duration) -> Connection {
         let driver = Driver::Relayed(Relay { socket, timeout });
-        Connection { driver, address }
+        Connection {
+            driver,
+            address,
+            timeout,
+        }
     }
 
     /// Runs one statement for another process of root. Fails only if this session is lost.

@@ -158,7 +158,10 @@ fn judge(view: View<'_>) -> Verdict {
             Some(disk) => disk.verdict(record.role),
             None => Verdict::failed(OcfCode::ErrGeneric, Reason::NotAnswering(how.clone())),
         },
-        Seen::Running(_, Answer::Refused(how)) => alive(record, how),
+        Seen::Running(_, Answer::Refused(how)) => match &view.full_disk {
+            Some(disk) => disk.verdict(record.role),
+            None => alive(record, how),
+        },
         Seen::Running(_, Answer::Server(server)) if !server.read_only => writable(server, &view),
         Seen::Running(_, Answer::Server(_)) if record.role == Role::Primary => {
             Verdict::failed(OcfCode::ErrGeneric, Reason::ReadOnlyPrimary)

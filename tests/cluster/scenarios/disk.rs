@@ -40,6 +40,9 @@ const NOTE_SERVER: Words = both("pgrep --exact 'mariadbd|mysqld' >/tmp/server.pi
 const SERVES_READS: Words = both(
     "kill -0 $(cat /tmp/server.pid) && timeout 10 $(command -v mariadb || command -v mysql) -e 'SHOW TABLES FROM app'",
 );
+const FEW_QUERIES_HANG: Words = both(
+    "$(command -v mariadb || command -v mysql) -e 'SHOW PROCESSLIST' >/tmp/sessions && test $(grep -c STATUS /tmp/sessions) -le 10",
+);
 /// Ends with the replica as primary.
 const BOTH_ONTO_SMALL_DISKS: Step = Steps(&[
     Baton(Replica, "standby {replica} --yes"),
@@ -130,6 +133,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                     both("exit status 2"),
                 ],
             )),
+            Shell(Replica, FEW_QUERIES_HANG),
             Shell(Replica, both("! test -e /var/lib/mysql/.baton/automatic")),
             Shell(Replica, MAKE_ROOM),
             Shell(Primary, MAKE_ROOM),

@@ -16,6 +16,8 @@ use crate::sys::deadline::Deadline;
 const BACKLOG: Duration = Duration::from_secs(10);
 /// InnoDB refreshes its list of transactions only after nobody has read it for 100 ms.
 const LOCK_CHECKS: Duration = Duration::from_millis(150);
+/// A `STOP` that timed out still takes effect when the receiver wakes. After a full disk, it sleeps for a minute.
+const LATE_STOP: Duration = Duration::from_secs(120);
 
 /// Checks a replica that is connected to its source; returns whether something may have changed. `server` was just observed.
 ///
@@ -24,7 +26,11 @@ const LOCK_CHECKS: Duration = Duration::from_millis(150);
 pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
     let policy = resource.config.policy;
     let record = resource.store.record()?;
-    if record.restarts_receiver {
+    let is_restarting = record.restarts_receiver;
+    let duration = resource
+        .store
+        .unchanged_for("restarts-receiver", &is_restarting.to_string())?;
+    if is_restarting && duration >= LATE_STOP {
         resource.remember(|record| record.restarts_receiver = false)?;
     }
     let acknowledges = server.semi_sync.replica_acknowledges && server.semi_sync.replica_enabled;

@@ -181,7 +181,7 @@ impl MariaDb {
 impl Database for MariaDb {
     fn observe(&mut self) -> Result<Server> {
         // First what was received, then the positions: so what is missing is never counted too low.
-        let replica = self.connection.rows(REPLICA_STATUS)?;
+        let replica = self.connection.rows_without_pileup(REPLICA_STATUS)?;
         let variables = self.connection.row(read::VARIABLES)?;
         let semi_sync = self.connection.rows(read::SEMI_SYNC_STATUS)?;
         let replicas = self.connection.rows(read::REPLICAS)?;
@@ -190,7 +190,7 @@ impl Database for MariaDb {
     }
 
     fn observe_as_peer(&mut self) -> Result<Server> {
-        let replica = allowed(self.connection.rows(REPLICA_STATUS))?.unwrap_or_default();
+        let replica = allowed(self.connection.rows_without_pileup(REPLICA_STATUS))?.unwrap_or_default();
         let variables = self.connection.row(read::VARIABLES)?;
         let semi_sync = self.connection.rows(read::SEMI_SYNC_STATUS)?;
         let server = read::server(&variables, replica.first(), &semi_sync, 0)?;

@@ -116,7 +116,7 @@ impl MySql {
 
     /// The status of our channel, which has no name. Other channels are not baton's.
     fn replica_status(&mut self) -> Result<Option<Row>> {
-        let channels = self.connection.rows("SHOW REPLICA STATUS")?;
+        let channels = self.connection.rows_without_pileup("SHOW REPLICA STATUS")?;
         let is_ours = |row: &Row| row.get(&["Channel_Name"]).unwrap_or("").is_empty();
         Ok(channels.into_iter().find(is_ours))
     }
