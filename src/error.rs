@@ -58,6 +58,9 @@ pub(crate) enum Error {
     /// The server cannot start until its data is copied from another node.
     #[error("{0}")]
     NeedsRebuild(String),
+    /// A backup or another copy of the data is damaged or incomplete.
+    #[error("{0}")]
+    BadCopy(String),
     #[error("{context}: {source}")]
     During { context: String, source: Box<Error> },
 }

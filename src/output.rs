@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::error::{Error, Result};
 use crate::ocf::env::Env;
+use crate::sys::signals::SignalGuard;
 
 const WIDTH: usize = 80;
 const CLEAR_LINE: &str = "\r\x1b[K";
@@ -105,6 +106,8 @@ impl Ticker {
         let (sender, news) = mpsc::channel();
         let began = Instant::now();
         std::thread::spawn(move || {
+            // Otherwise this thread would take the signals that the main thread defers.
+            let _signals = SignalGuard::new();
             let (mut activity, mut due) = ("still working".to_owned(), INTERVAL);
             loop {
                 match news.recv_timeout(due.saturating_sub(began.elapsed())) {
@@ -196,7 +199,7 @@ fn bar(title: &str, done: u64, total: u64, time: Duration) -> String {
     )
 }
 
-fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     match bytes {
         10_000_000_000.. => format!("{} GB", bytes / 1_000_000_000),
         _ => format!("{} MB", bytes / 1_000_000),

@@ -100,10 +100,13 @@ enum Command {
     Verify(verify::Options),
     /// Show, set up or verify nightly backups and the archive of binary logs
     Backup {
+        /// Print the list of backups as JSON
+        #[arg(long)]
+        json: bool,
         #[command(subcommand)]
         command: Option<backup::Command>,
     },
-    /// Start a scratch server with the data of an earlier moment (point-in-time recovery); never changes the live data
+    /// Restore an earlier moment (point-in-time recovery): to a scratch server, a table, a schema, the cluster or a new server
     Restore(backup::restore::Options),
     /// Collect logs, configuration and state of all nodes in a support archive, with secrets redacted
     Report(report::Options),
@@ -242,6 +245,7 @@ impl Command {
         match self {
             Command::Status { .. } | Command::Explain { .. } | Command::History(_) | Command::Verify(_) => true,
             Command::Alerts { command, .. } => command.is_none(),
+            Command::Backup { command, .. } => command.is_none(),
             Command::Doctor(options) => !options.fix,
             _ => false,
         }
@@ -346,7 +350,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::History(options) => history::run(&context()?, options),
         Command::Doctor(options) => doctor::run(context, *options),
         Command::Verify(options) => verify::run(&mut context()?, options),
-        Command::Backup { command } => backup::run(context(), command.as_ref()),
+        Command::Backup { command, json } => backup::run(context(), command.as_ref(), *json),
         Command::Restore(options) => backup::restore::run(context(), options),
         Command::Report(options) => report::run(&context()?, options),
         Command::Alerts { command, json } => alerts::run(context, command.as_ref(), *json),

@@ -1,4 +1,4 @@
-//! The state of the backups, from what the nodes report, and which node takes the next one.
+//! The state of the backups, from what the nodes report.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -8,12 +8,15 @@ use serde::{Deserialize, Serialize};
 use super::problems::Problem;
 use crate::code::Code;
 use crate::context::ClusterContext;
-use crate::mysql::backup::{BackupReport, Restorable, shared};
+use crate::mysql::backup::{BackupEntry, BackupReport, BackupSettings, Restorable, shared};
 use crate::sys::clock;
 
 /// A day, and time for a backup that takes longer than the last.
 const OVERDUE_SECONDS: i64 = 27 * 3600;
-const STALLED_SECONDS: i64 = 5 * 60;
+pub(crate) const STALLED_SECONDS: i64 = 5 * 60;
+/// The upload of a new backup holds up that of the binary logs.
+const SHIPPING_OVERDUE_SECONDS: i64 = 6 * 3600;
+const SHOW_LOG: &str = "journalctl --unit baton-maintenance --lines 20";
 
 pub(crate) type Reports = BTreeMap<String, BackupReport>;
 
@@ -32,29 +35,31 @@ pub(crate) struct Backups {
     pub(crate) restorable_from: Option<String>,
     /// Its end, rounded down to a minute.
     pub(crate) restorable_until: Option<String>,
-    /// When `baton backup verify` last succeeded.
+    /// When the last successful test restore began, whether scheduled or by `baton backup verify`.
     pub(crate) verified_at: Option<String>,
+    /// The time up to which the off-site copy can be restored; null until the shipping command has succeeded.
+    pub(crate) shipped_until: Option<String>,
+    /// The age of the off-site copy in seconds.
+    pub(crate) shipped_age_seconds: Option<i64>,
 }
 
-/// The node with the newest backup.
+/// A node with the newest backup: the one that took it, if that is online.
 pub(crate) fn newest(reports: &Reports) -> Option<(&String, Restorable)> {
     let restorable = reports
         .iter()
         .filter_map(|(node, report)| Some((node, report.restorable?)));
-    restorable.max_by_key(|(_, restorable)| restorable.newest)
+    let took_last = |node: &String| reports[node].entries().last().is_some_and(|it| it.node == *node);
+    restorable.max_by_key(|(node, restorable)| (restorable.newest, took_last(node)))
 }
 
-/// Whether there is neither a backup since the last scheduled time, nor one for the last request.
-pub(crate) fn is_due(reports: &Reports, scheduled: i64, request: u64) -> bool {
-    newest(reports).is_none_or(|(_, last)| last.newest < scheduled || last.request < request)
-}
-
-/// The nodes take turns, so that the loss of one leaves a recent backup. None while a backup runs.
-pub(crate) fn next_node(reports: &Reports) -> Option<&String> {
-    let is_idle = reports.values().all(|report| report.percent.is_none());
-    let available = reports.iter().filter(|(_, report)| is_idle && report.is_available);
-    let (node, _) = available.min_by_key(|(_, report)| report.restorable.map(|it| it.newest))?;
-    Some(node)
+/// The last verification on any node, if it failed: its backup, its time and its error.
+pub(crate) fn failed_verification(reports: &Reports) -> Option<(&BackupEntry, i64, &str)> {
+    let last = reports
+        .values()
+        .flat_map(BackupReport::entries)
+        .max_by_key(|it| (&it.verification, it.finished))?;
+    let verification = last.verification.as_ref()?;
+    Some((last, verification.at, verification.error.as_deref()?))
 }
 
 /// None if backups are not set up, or their settings are unreadable, which is a notice.
@@ -67,7 +72,10 @@ pub(crate) fn status(context: &ClusterContext, reports: &Reports) -> Option<Back
         .map(|it| it.oldest)
         .min();
     let until = usable().filter_map(|report| report.archived_until).max();
+    let shipped = reports.values().filter_map(|it| it.shipped_until).max();
     Some(Backups {
+        shipped_until: shipped.map(clock::stamp_of),
+        shipped_age_seconds: shipped.map(|until| (context.observed_at - until).max(0)),
         directory: settings.directory,
         last_at: last.map(|(_, it)| clock::stamp_of(it.newest)),
         age_seconds: last.map(|(_, it)| (context.observed_at - it.newest).max(0)),
@@ -92,27 +100,80 @@ impl Backups {
         ) else {
             return "Last backup: none.".to_owned();
         };
-        let age = match age / 60 {
-            minutes @ ..120 => format!("{minutes} min"),
-            minutes => format!("{} hours", minutes / 60),
+        let (age, from, until) = (age_text(age), clock::local(from), clock::local(until));
+        let mut text = format!("Last backup: {age} ago, on {node}. ");
+        text += &match &self.verified_at {
+            Some(at) => format!("Restorable: {from} to {until}, last tested {}.", clock::local(at)),
+            None => format!("Archived: {from} to {until}, without a test restore so far."),
         };
-        let (from, until) = (clock::local(from), clock::local(until));
-        format!("Last backup: {age} ago, on {node}. Restorable: {from} to {until}.")
+        text.extend(
+            self.shipped_age_seconds
+                .map(|age| format!(" Off-site copy: {} old.", age_text(age))),
+        );
+        text
     }
 }
 
+fn age_text(seconds: i64) -> String {
+    match seconds / 60 {
+        minutes @ ..120 => format!("{minutes} min"),
+        minutes => format!("{} hours", minutes / 60),
+    }
+}
+
+/// What is wrong with the test restores, the second copies and the off-site copy.
+fn safeguard_problems(settings: &BackupSettings, reports: &Reports, now: i64) -> Vec<Problem> {
+    let (mut found, next) = (Vec::new(), |command: &str| Some(command.to_owned()));
+    for (node, report) in reports {
+        for (what, error) in [
+            ("the test restore could not run", &report.verify_error),
+            ("it has no copy of the newest backup", &report.mirror_error),
+            ("the shipping command did not succeed", &report.ship_error),
+        ] {
+            let text = error
+                .as_ref()
+                .map(|error| format!("{what}: {error}. Once that is fixed:"));
+            found.extend(text.map(|text| Problem::on(node, text, next("baton backup now")).coded(Code::BackupFailed)));
+        }
+    }
+    if let Some((backup, _, error)) = failed_verification(reports) {
+        let time = clock::exact(backup.finished);
+        let text =
+            format!("the test restore of the backup of {time} failed: {error}. This lasts until a backup passes:");
+        found
+            .push(Problem::everywhere(text, next("baton backup now && baton backup verify")).coded(Code::BackupFailed));
+    }
+    // Release 1.0.0 does neither.
+    let current = || reports.values().filter(|it| it.backups.is_some());
+    let Some(first) = current().filter_map(|it| Some(it.restorable?.oldest)).min() else {
+        return found;
+    };
+    let untested = now - current().filter_map(|it| it.verified_at).max().unwrap_or(first);
+    let allowed = 3600 * i64::from(settings.verify_hours()) + OVERDUE_SECONDS;
+    if settings.verify_hours() > 0 && untested > allowed && !current().any(|it| it.is_verifying) {
+        let text = format!("no test restore has succeeded for {}", age_text(untested));
+        found.push(Problem::everywhere(text, next("baton backup verify")).coded(Code::BackupOverdue));
+    }
+    let unshipped = now - current().filter_map(|it| it.shipped_until).max().unwrap_or(first);
+    if settings.ship.is_some() && unshipped > SHIPPING_OVERDUE_SECONDS {
+        let text = format!("the last {} have no off-site copy", age_text(unshipped));
+        found.push(Problem::everywhere(text, next(SHOW_LOG)).coded(Code::BackupOverdue));
+    }
+    found
+}
+
 pub(crate) fn notices(context: &ClusterContext, reports: &Reports) -> Vec<Problem> {
-    if let Err(error) = shared::settings(&context.configuration, &context.resource.id) {
+    let settings = shared::settings(&context.configuration, &context.resource.id);
+    if let Err(error) = &settings {
         let text =
             format!("no backups are taken: {error}. For a newer format, upgrade baton. Otherwise set them up again:");
         let next = "baton backup setup DIRECTORY".to_owned();
         return vec![Problem::everywhere(text, Some(next)).coded(Code::BackupFailed)];
     }
-    let Some(status) = status(context, reports).filter(|_| context.cluster.is_ok()) else {
+    let (Ok(Some(settings)), Ok(_), Some(status)) = (settings, &context.cluster, status(context, reports)) else {
         return Vec::new();
     };
-    let log = || Some("journalctl --unit baton-maintenance --lines 20".to_owned());
-    let mut found = Vec::new();
+    let mut found = safeguard_problems(&settings, reports, context.observed_at);
     for (node, report) in reports {
         if let Some(error) = &report.backup_error {
             let text = format!("the last backup failed: {error}. To try again:");
@@ -129,7 +190,7 @@ pub(crate) fn notices(context: &ClusterContext, reports: &Reports) -> Vec<Proble
                 .as_deref()
                 .unwrap_or("the archive is more than 5 minutes behind");
             let text = format!("the binary logs are not being archived: {why}");
-            found.push(Problem::on(node, text, log()).coded(Code::BackupFailed));
+            found.push(Problem::on(node, text, Some(SHOW_LOG.to_owned())).coded(Code::BackupFailed));
         }
     }
     let is_running = reports.values().any(|report| report.percent.is_some());
@@ -140,35 +201,4 @@ pub(crate) fn notices(context: &ClusterContext, reports: &Reports) -> Vec<Proble
     };
     found.push(Problem::everywhere(text, Some("baton backup now".to_owned())).coded(Code::BackupOverdue));
     found
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn available_nodes_take_turns_one_at_a_time() {
-        let report = |newest: Option<i64>, is_available| BackupReport {
-            restorable: newest.map(|newest| Restorable {
-                oldest: 0,
-                newest,
-                request: 1,
-            }),
-            is_available,
-            ..BackupReport::default()
-        };
-        let reports = [
-            ("n1", report(None, false)),
-            ("n2", report(Some(200), true)),
-            ("n3", report(Some(100), true)),
-        ];
-        let mut reports = Reports::from(reports.map(|(node, report)| (node.to_owned(), report)));
-        assert_eq!(
-            [(200, 1), (201, 1), (200, 2)].map(|(at, request)| is_due(&reports, at, request)),
-            [false, true, true]
-        );
-        assert_eq!(next_node(&reports).unwrap(), "n3");
-        reports.get_mut("n1").unwrap().percent = Some(5);
-        assert_eq!(next_node(&reports), None);
-    }
 }

@@ -3,6 +3,7 @@
 //! Every connection has a time limit for each answer. A statement that carries a password is never shown.
 
 pub(crate) mod binlog;
+mod digest;
 mod errors;
 mod hanging;
 mod relay;
@@ -64,6 +65,15 @@ impl Statement {
             sql: form(&quote(secret.reveal())),
             shown: form("'***'"),
             secret: Some(secret),
+        }
+    }
+
+    /// A statement that is too long for an error message, or has an application's data.
+    pub(crate) fn shown_as(sql: String, shown: &str) -> Statement {
+        Statement {
+            sql,
+            shown: shown.to_owned(),
+            secret: None,
         }
     }
 
@@ -181,7 +191,7 @@ impl Connection {
             .read_timeout(Some(limit))
             .write_timeout(Some(limit))
             .tcp_connect_timeout(Some(limit))
-            .max_allowed_packet(Some(1 << 24))
+            .max_allowed_packet(Some(1 << 30))
             .stmt_cache_size(Some(0))
             .init(SESSION.to_vec());
         options = match address {

@@ -265,6 +265,7 @@ impl Error {
             | Error::Kernel { .. }
             | Error::Unreadable { .. }
             | Error::NeedsRebuild(_)
+            | Error::BadCopy(_)
             | Error::State(_) => OcfCode::ErrGeneric,
         }
     }

@@ -135,6 +135,7 @@ impl Metrics {
                 &backups.restorable_until,
             ),
             ("verified", "When a backup was last verified.", &backups.verified_at),
+            ("shipped_until", "The end of the off-site copy.", &backups.shipped_until),
         ] {
             let at = at.as_deref().and_then(clock::unix_seconds_of).unwrap_or_default();
             self.single(&format!("backup_{name}_timestamp_seconds"), help, at);

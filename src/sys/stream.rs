@@ -6,6 +6,8 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use nix::poll::PollFlags;
+use nix::sys::signal::{Signal, kill, killpg};
+use nix::unistd::Pid;
 
 use super::command::Command;
 use super::deadline::Deadline;
@@ -57,35 +59,36 @@ impl Command {
         written.map_err(|_| self.failed(format!("stopped before the end of its input: {}", running.errors())))
     }
 
-    /// Runs `self | next`, with what `write` writes as the input.
+    /// Runs the program with what `write` writes as its input.
     ///
     /// # Errors
-    /// That of `write`, unless a program has ended before the input did.
-    pub(crate) fn feed_into(
-        &self,
-        next: &Command,
-        write: impl FnOnce(&mut dyn Write) -> Result<()>,
-        deadline: Deadline,
-    ) -> Result<()> {
-        let mut first = Running::new(self.spawn(Stdio::piped())?);
-        let (Some(stdin), Some(pipe)) = (first.child.stdin.take(), first.child.stdout.take()) else {
+    /// That of the program, or else that of `write`.
+    pub(crate) fn feed_with(&self, write: impl FnOnce(&mut dyn Write) -> Result<()>, deadline: Deadline) -> Result<()> {
+        let mut running = Running::new(self.spawn(Stdio::piped())?);
+        let Some(stdin) = running.child.stdin.take() else {
             return Err(self.failed("has no input".to_owned()));
         };
-        let mut second = Running::new(next.spawn(pipe.into())?);
-        if let Some(mut stdout) = second.child.stdout.take() {
-            std::thread::spawn(move || io::copy(&mut stdout, &mut io::sink()));
-        }
         let mut input = io::BufWriter::with_capacity(CHUNK, stdin);
         let written =
             write(&mut input).and_then(|()| input.flush().map_err(|error| Error::os("writing to a pipe", error)));
-        let is_refused =
-            matches!(&written, Err(Error::Os { source, .. }) if source.kind() == io::ErrorKind::BrokenPipe);
         drop(input.into_parts());
-        if written.is_ok() || is_refused {
-            second.finish(next, deadline)?;
-            first.finish(self, deadline)?;
+        running.finish(self, deadline).and(written)
+    }
+
+    /// Runs the program, and discards its output. Its process group is killed when `watch`, which is called every `interval`, fails.
+    pub(crate) fn supervise(&self, interval: Duration, mut watch: impl FnMut() -> Result<()>) -> Result<()> {
+        let mut running = self.start()?;
+        if let Some(mut stdout) = running.child.stdout.take() {
+            std::thread::spawn(move || io::copy(&mut stdout, &mut io::sink()));
         }
-        written
+        while !running.has_exited() {
+            if let Err(error) = watch() {
+                let _ = killpg(Pid::from_raw(running.child.id().cast_signed()), Signal::SIGKILL);
+                return Err(error);
+            }
+            Deadline::after(interval).pause(interval);
+        }
+        running.finish(self, Deadline::after(interval))
     }
 
     /// Starts a program that goes on until it is stopped, or until the value is dropped.
@@ -190,10 +193,7 @@ impl Running {
 
     /// Ends the program in good order, or by force when time is up.
     pub(crate) fn stop(mut self, deadline: Deadline) {
-        let _ = nix::sys::signal::kill(
-            nix::unistd::Pid::from_raw(self.child.id().cast_signed()),
-            nix::sys::signal::Signal::SIGTERM,
-        );
+        let _ = kill(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGTERM);
         let ended = deadline.poll("a process to exit", STEP, || Ok(self.child.try_wait().ok().flatten()));
         drop(ended);
     }

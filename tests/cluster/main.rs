@@ -17,6 +17,7 @@ mod options;
 mod prediction;
 mod production;
 mod report;
+mod restores;
 mod run;
 mod scenarios;
 mod script;
@@ -59,6 +60,10 @@ fn run(screen: &Screen, options: &Options) -> Result<bool> {
         Purpose::Demo => demo::run(screen, &lab, options),
         Purpose::Bench => bench::run(screen, &lab, options),
         Purpose::Soak => soak::run(screen, &lab, options),
+        Purpose::Restores => {
+            let outcome = restores::run(screen, &lab, options.workload(&lab), options.repeat);
+            outcome.inspect_err(|problem| screen.say(problem)).is_ok()
+        }
         Purpose::Production => {
             let outcome = production::run(screen, &lab, options.workload(&lab));
             outcome.inspect_err(|problem| screen.say(problem)).is_ok()

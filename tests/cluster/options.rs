@@ -18,12 +18,14 @@ pub(crate) enum Purpose {
     Bench,
     /// Run scenarios and administrators' commands in random order
     Soak,
-    /// Take the production workload through a crash, a switchover and a rebuild
+    /// Take the production workload through a backup, a crash, a switchover, a rebuild and two restores
     Production,
+    /// Take backups of the production workload between failovers, and compare what they restore
+    Restores,
 }
 
 impl Purpose {
-    pub(crate) const WORDS: [&str; 4] = ["demo", "bench", "soak", "production"];
+    pub(crate) const WORDS: [&str; 5] = ["demo", "bench", "soak", "production", "restores"];
 }
 
 /// Runs scenarios in the lab that LAB_NAME, LAB_SUBNET, LAB_FLAVOUR and LAB_SIZE describe.
@@ -36,7 +38,7 @@ pub(crate) struct Options {
     /// Leave the lab running at the end
     #[arg(long)]
     pub(crate) keep: bool,
-    /// For bench: the runs of each scenario, of which the median counts
+    /// For bench: the runs of each scenario, of which the median counts. For restores: the rounds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     pub(crate) repeat: u8,
     /// For bench: the timing profile

@@ -1,4 +1,4 @@
-//! Takes the production workload through `baton setup`, a crash, a switchover and a rebuild.
+//! Takes the production workload through `baton setup`, a backup, a crash, a switchover, a rebuild and two restores.
 
 use std::time::Instant;
 
@@ -6,9 +6,10 @@ use lab::Fault::Kill;
 use lab::family::both;
 use lab::production::Workload;
 use lab::screen::Screen;
-use lab::{Lab, Result};
+use lab::{Lab, Node, Result};
 
 use crate::fixture::Fixture;
+use crate::restores::{BACKUP, Moment};
 use crate::scenarios::Scenario;
 use crate::script::Expect::{FullRound, NewPrimary, PrimaryOn, Prints, Whole};
 use crate::script::Step::{self, Baton, Expect, Hit, Measure, Pause, Resume, Shell};
@@ -28,7 +29,7 @@ assert findings == [("store.old_sessions", True)] and not report["skipped_nodes"
     ),
 );
 
-const fn stage(name: &'static str, story: &'static str, script: &'static [Step]) -> Scenario {
+pub(crate) const fn stage(name: &'static str, story: &'static str, script: &'static [Step]) -> Scenario {
     Scenario {
         name,
         story,
@@ -38,50 +39,52 @@ const fn stage(name: &'static str, story: &'static str, script: &'static [Step])
     }
 }
 
-/// The servers are compared after each stage, because the rebuild would hide an earlier difference.
-static STAGES: [Scenario; 3] = [
-    stage(
-        "production-crash",
-        "SIGKILL to the primary's server",
-        &[
-            Expect(FullRound),
-            FAILOVER_IS_SAFE,
-            Measure,
-            Hit(Primary, Kill),
-            Expect(NewPrimary),
-        ],
-    ),
-    stage(
-        "production-switchover",
-        "a switchover to the server that has crashed",
-        &[
-            Expect(FullRound),
-            FAILOVER_IS_SAFE,
-            Measure,
-            Baton(Replica, "switchover {replica} --yes"),
-            Expect(PrimaryOn(Replica)),
-        ],
-    ),
-    stage(
-        "production-rebuild",
-        "a replica is rebuilt, and baton verify agrees that the rows are equal",
-        &[
-            Baton(Replica, "rebuild {replica} --yes"),
-            Expect(Whole),
-            Pause,
-            Resume,
-            Expect(FullRound),
-            VERIFY,
-        ],
-    ),
-];
+pub(crate) static CRASH: Scenario = stage(
+    "production-crash",
+    "SIGKILL to the primary's server",
+    &[
+        Expect(FullRound),
+        FAILOVER_IS_SAFE,
+        Measure,
+        Hit(Primary, Kill),
+        Expect(NewPrimary),
+    ],
+);
+static SWITCHOVER: Scenario = stage(
+    "production-switchover",
+    "a switchover to the server that has crashed",
+    &[
+        Expect(FullRound),
+        FAILOVER_IS_SAFE,
+        Measure,
+        Baton(Replica, "switchover {replica} --yes"),
+        Expect(PrimaryOn(Replica)),
+    ],
+);
+static REBUILD: Scenario = stage(
+    "production-rebuild",
+    "a replica is rebuilt, and baton verify agrees that the rows are equal",
+    &[
+        Baton(Replica, "rebuild {replica} --yes"),
+        Expect(Whole),
+        Pause,
+        Resume,
+        Expect(FullRound),
+        VERIFY,
+    ],
+);
 
 pub(crate) fn run(screen: &Screen, lab: &Lab, workload: Workload) -> Result<()> {
     let began = Instant::now();
     let mut fixture = Fixture::in_production(screen, lab, workload)?;
     screen.say(&format!("{workload:?}: loaded and set up in {:.0?}", began.elapsed()));
-    for stage in &STAGES {
-        fixture.check(stage)?;
-    }
-    fixture.summarize_workload(began)
+    // The servers are compared after each stage, because the rebuild would hide an earlier difference.
+    fixture.check(&BACKUP)?;
+    fixture.check(&CRASH)?;
+    let moment = Moment::now(&fixture)?;
+    fixture.check(&SWITCHOVER)?;
+    fixture.check(&REBUILD)?;
+    fixture.summarize_workload(began)?;
+    moment.restore_on(&fixture, Node::FIRST)?;
+    moment.rewind_after_bad_migration(&fixture)
 }

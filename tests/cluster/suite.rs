@@ -10,7 +10,7 @@ use libtest_mimic::{Arguments, Trial};
 use crate::checks::CHECKS;
 use crate::fixture::{Fixture, Timing};
 use crate::scenarios::{self, Scenario, Tier};
-use crate::{by_example, production, upgrades};
+use crate::{by_example, production, restores, upgrades};
 
 pub(crate) fn run() -> ExitCode {
     let mut tests = Vec::new();
@@ -24,17 +24,7 @@ pub(crate) fn run() -> ExitCode {
             tests.push(trial(name, tier, move |name| on_shared_cluster(name, shape, scenario)));
         }
     }
-    for flavour in [Flavour::Trixie, Flavour::Sid] {
-        let shape = Shape::new(flavour, 2);
-        let workload = Workload {
-            family: flavour.family(),
-            seed: 1,
-            megabytes: Workload::SMALL,
-        };
-        tests.push(trial(format!("production::{shape}"), Tier::Test, move |name| {
-            in_own_lab(name, shape, |screen, lab| production::run(screen, lab, workload))
-        }));
-    }
+    tests.extend(under_production_workload());
     let three = |flavour| Shape::new(flavour, 3);
     tests.push(trial("crm_examples".to_owned(), Tier::Test, move |name| {
         in_own_lab(name, three(Flavour::Trixie), by_example::run)
@@ -66,6 +56,32 @@ pub(crate) fn run() -> ExitCode {
         move |name| in_own_lab(name, three(Flavour::MySql80), upgrades::to_mysql_8_4),
     ));
     libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
+}
+
+fn under_production_workload() -> Vec<Trial> {
+    let workload = |flavour: Flavour| Workload {
+        family: flavour.family(),
+        seed: 1,
+        megabytes: Workload::SMALL,
+    };
+    let mut tests = Vec::new();
+    for flavour in [Flavour::Trixie, Flavour::Sid] {
+        let shape = Shape::new(flavour, 2);
+        tests.push(trial(format!("production::{shape}"), Tier::Test, move |name| {
+            in_own_lab(name, shape, |screen, lab| {
+                production::run(screen, lab, workload(flavour))
+            })
+        }));
+    }
+    for flavour in [Flavour::MySql80, Flavour::MySql84, Flavour::Bookworm] {
+        let shape = Shape::new(flavour, 2);
+        tests.push(trial(format!("restores::{shape}"), Tier::Release, move |name| {
+            in_own_lab(name, shape, |screen, lab| {
+                restores::run(screen, lab, workload(flavour), 1)
+            })
+        }));
+    }
+    tests
 }
 
 /// The test is given its name.

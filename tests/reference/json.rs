@@ -38,6 +38,7 @@ pub(super) fn page() -> String {
             "One object. The text for people goes to stderr. See [Automation](automation.md).",
         ),
         section::<Summary>("status", "One object."),
+        section::<crate::operations::backup::show::BackupList>("backup", "One object."),
         section::<Explanation>("explain", "An array with one object for each explained node."),
         section::<Promotion>("history", "An array with one object for each promotion, newest first."),
         section::<Incident>(

@@ -7,6 +7,7 @@ use super::*;
 
 const REPLICA: &str = include_str!("../../docs/remote-replica.md");
 const BACKUP: &str = include_str!("../../docs/backup.md");
+const RESTORE: &str = include_str!("../../docs/restore.md");
 const ROWS: &str = "SELECT COUNT(*), SUM(CRC32(CONCAT(writer, '-', number))) FROM app.writes";
 /// The next commits reach the delayed replica, and not n2.
 const CUT: &str =
@@ -73,7 +74,7 @@ fn follow_through_a_failover(nodes: &Nodes) {
 
 /// Returns once n4 has the repository.
 fn ship_backups(nodes: &Nodes) {
-    for node in ["n2", "n4"] {
+    for node in ["n1", "n2", "n4"] {
         let restic = std::path::Path::new("/usr/bin/restic");
         must(
             nodes
@@ -83,11 +84,14 @@ fn ship_backups(nodes: &Nodes) {
     }
     // This waits for the archive.
     nodes.run_on("n2", "baton restore --list app.writes");
-    run_recipe(nodes, "n2", BACKUP, "Encrypt and ship");
-    nodes.run_on(
+    let [prepare, enable] = recipe(nodes, BACKUP, "Encrypt and ship").try_into().unwrap();
+    nodes.run_on_n1(&prepare);
+    nodes.run_on("n2", &format!("{prepare}\n{enable}"));
+    nodes.until(
         "n2",
-        "systemctl start ship-backups && scp -rp /srv/restic n4:/srv && scp -p /etc/restic.* n4:/etc",
+        "baton status | grep Off-site && test -e /var/lib/baton/db/shipped.json && ! pgrep restic",
     );
+    nodes.run_on("n2", "scp -rp /srv/restic n4:/srv && scp -p /etc/restic.* n4:/etc");
 }
 
 fn a_site_is_lost(flavour: Flavour) {
@@ -112,8 +116,7 @@ fn a_site_is_lost(flavour: Flavour) {
         format!("{rows}0\n")
     );
 
-    run_recipe(nodes, "n4", BACKUP, "Restore on another machine");
-    run_recipe(nodes, "n4", BACKUP, "Make it a new cluster");
+    run_recipe(nodes, "n4", RESTORE, "Restore on another machine");
     let device = nodes.fence_device(&["n3", "n4"]);
     nodes.run_on("n3", "rm /etc/mysql/*.d/zz-remote.cnf");
     nodes.run_on(

@@ -27,6 +27,10 @@ fn path(resource: &str) -> PathBuf {
     directory(resource).join("damage.json")
 }
 
+pub(crate) fn is_noted(resource: &str) -> bool {
+    path(resource).exists()
+}
+
 pub(crate) fn forget(resource: &str) -> Result<()> {
     files::remove(&path(resource))
 }

@@ -2,20 +2,23 @@
 //!
 //! Each backup and each segment has a JSON file, which is written after the data that it describes.
 
-use std::fs::{DirBuilder, Permissions};
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{Position, events};
+use super::directory::{create_passage, entries, remove_tree};
+use super::{BackupEntry, LONGEST, Position, Verification, events};
 use crate::cluster::store::encode;
 use crate::error::{Error, Result};
 use crate::format;
 use crate::mysql::dialect::Product;
-use crate::sys::files;
+use crate::sys::clock;
+use crate::sys::deadline::Deadline;
+use crate::sys::files::{self, Lock};
 
 /// GTIDs of different lineages cannot be compared.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,6 +47,14 @@ pub(crate) struct Backup {
     pub(super) server: Product,
     /// The server options that the data depends on.
     pub(super) options: Vec<String>,
+    /// None for a backup of release 1.0.0, which is a plain data directory with an unchecked position.
+    #[serde(default)]
+    pub(crate) compressed_bytes: Option<u64>,
+    #[serde(default)]
+    pub(crate) verification: Option<Verification>,
+    /// The tables in which `baton verify` has since found its node to differ from the primary.
+    #[serde(default)]
+    pub(crate) differing_tables: BTreeSet<String>,
 }
 
 /// A binary log file with whole transactions.
@@ -66,6 +77,16 @@ pub(crate) struct Segment {
     pub(crate) until: i64,
     /// The rest of the file is an incomplete transaction.
     pub(super) bytes: u64,
+    /// Noted only after transactions whose time lies in the future.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) arrivals: Vec<Arrival>,
+}
+
+/// The size that a segment had reached at some time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Arrival {
+    pub(super) at: i64,
+    pub(super) bytes: u64,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -74,14 +95,16 @@ pub(crate) struct Archive {
     /// Oldest first.
     pub(crate) backups: Vec<Backup>,
     pub(crate) segments: Vec<Segment>,
+    /// The last segment as its JSON file describes it. In an incomplete copy, the other file is shorter or missing.
+    pub(crate) described_end: Option<Segment>,
 }
 
 pub(super) const BACKUPS: &str = "backups";
 pub(super) const LOGS: &str = "binlog";
-pub(super) const MANIFEST: &str = "backup.json";
+pub(super) const DESCRIPTION: &str = "backup.json";
 const VERIFIED: &str = "verified";
-/// The server's user passes through such a directory to write a backup, and can list nothing.
-pub(super) const PASSAGE: u32 = 0o711;
+/// A transaction's time may be this far ahead of the archiving node's clock, and still be true.
+pub(super) const CLOCK_SKEW_SECONDS: i64 = 2;
 
 impl Archive {
     pub(crate) fn create(root: &Path) -> Result<()> {
@@ -115,7 +138,7 @@ impl Archive {
         };
         for directory in entries(&root.join(BACKUPS))? {
             if directory.is_dir() && directory.extension().is_none() {
-                let backup = read::<Backup>(&directory.join(MANIFEST))?;
+                let backup = read::<Backup>(&directory.join(DESCRIPTION))?;
                 archive.backups.extend(backup.map(|it| Backup { directory, ..it }));
             }
         }
@@ -123,6 +146,13 @@ impl Archive {
             if path.extension().is_some_and(|it| it == "json")
                 && let Some(segment) = read::<Segment>(&path)?
             {
+                if archive
+                    .described_end
+                    .as_ref()
+                    .is_none_or(|last| last.number < segment.number)
+                {
+                    archive.described_end = Some(segment.clone());
+                }
                 archive.segments.extend(segment.found_at(path.with_extension("bin"))?);
             }
         }
@@ -156,8 +186,42 @@ impl Archive {
 }
 
 impl Backup {
+    /// That of its directory.
+    pub(crate) fn name(&self) -> String {
+        name_of(self.finished)
+    }
+
+    pub(crate) fn client(&self) -> &'static str {
+        self.server.client()
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.verification.as_ref().is_some_and(|it| it.error.is_some())
+    }
+
+    pub(crate) fn entry(&self) -> BackupEntry {
+        BackupEntry {
+            finished: self.finished,
+            node: self.node.clone(),
+            request: self.request,
+            bytes: self.bytes,
+            compressed_bytes: self.compressed_bytes,
+            verification: self.verification.clone(),
+        }
+    }
+
+    /// Changes the stored description, which may be newer than this value.
+    pub(crate) fn update(&self, change: impl FnOnce(&mut Backup)) -> Result<()> {
+        let Some(mut stored) = read::<Backup>(&self.directory.join(DESCRIPTION))? else {
+            return Ok(());
+        };
+        stored.directory.clone_from(&self.directory);
+        change(&mut stored);
+        stored.store()
+    }
+
     pub(super) fn store(&self) -> Result<()> {
-        files::replace(&self.directory.join(MANIFEST), encode(self)?.as_bytes())
+        files::replace(&self.directory.join(DESCRIPTION), encode(self)?.as_bytes())
     }
 
     /// An interrupted deletion leaves a partial backup, which the next backup removes.
@@ -168,7 +232,29 @@ impl Backup {
     }
 }
 
+pub(crate) fn name_of(finished: i64) -> String {
+    clock::stamp_of(finished).replace([':', '-'], "")
+}
+
+/// Whoever reads backups shares this lock, and retention waits for them.
+pub(crate) fn retention_lock() -> Result<PathBuf> {
+    let directory = Path::new(files::RUN_DIRECTORY);
+    files::private_directory(directory)?;
+    Ok(directory.join("backup-retention.lock"))
+}
+
+pub(crate) fn suspend_retention() -> Result<Lock> {
+    let (path, interval) = (retention_lock()?, Duration::from_millis(20));
+    Deadline::after(LONGEST).poll("the deletion of old backups", interval, || Lock::try_share(&path))
+}
+
 impl Segment {
+    /// The latest time at which the transaction at this offset can have committed.
+    pub(super) fn arrived_by(&self, offset: u64) -> i64 {
+        let index = self.arrivals.partition_point(|it| it.bytes <= offset);
+        self.arrivals.get(index).map_or(self.until, |it| it.at)
+    }
+
     pub(super) fn store(&self) -> Result<()> {
         files::replace(&self.file.with_extension("json"), encode(self)?.as_bytes())
     }
@@ -194,70 +280,4 @@ impl Segment {
 
 fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>> {
     Ok(files::read(path)?.and_then(|bytes| format::value(bytes).ok()))
-}
-
-/// Empty if the directory does not exist.
-pub(super) fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
-    let failed = |error| Error::file("cannot list", directory, error);
-    match std::fs::read_dir(directory) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        entries => entries
-            .map_err(failed)?
-            .map(|it| Ok(it.map_err(failed)?.path()))
-            .collect(),
-    }
-}
-
-/// Follows no symbolic link.
-pub(super) fn remove_tree(path: &Path) -> Result<()> {
-    match std::fs::remove_dir_all(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::file("cannot remove", path, error)),
-        _ => Ok(()),
-    }
-}
-
-pub(super) fn set_mode(path: &Path, mode: u32) -> Result<()> {
-    std::fs::set_permissions(path, Permissions::from_mode(mode))
-        .map_err(|error| Error::file("cannot protect", path, error))
-}
-
-/// Creates a directory and its parents, unless another user could replace one of them with a link.
-pub(super) fn create_passage(path: &Path) -> Result<()> {
-    const STICKY: u32 = 0o1000;
-    for directory in path.ancestors().collect::<Vec<_>>().into_iter().rev() {
-        if !directory.exists() {
-            let created = DirBuilder::new().recursive(true).mode(PASSAGE).create(directory);
-            created.map_err(|error| Error::file("cannot create directory", directory, error))?;
-            set_mode(directory, PASSAGE)?;
-        }
-        let failed = |error| Error::file("cannot read", directory, error);
-        let (link, target) = (
-            directory.symlink_metadata().map_err(failed)?,
-            directory.metadata().map_err(failed)?,
-        );
-        let is_open = target.mode() & 0o022 != 0 && target.mode() & STICKY == 0;
-        if link.uid() != 0 || target.uid() != 0 || is_open {
-            let shown = directory.display();
-            return Err(Error::State(format!(
-                "users other than root can change {shown}: choose another directory, or run chown root {shown} && chmod go-w {shown}"
-            )));
-        }
-    }
-    Ok(())
-}
-
-/// Fails unless this many bytes fit, and leave a reserve: the database may be on the same file system.
-pub(super) fn require_room(directory: &Path, bytes: u64) -> Result<()> {
-    const LARGEST_RESERVE: u64 = 2 << 30;
-    let reserve = (files::size_of_disk(directory)? / 20).min(LARGEST_RESERVE);
-    let free = files::free_space(directory)?;
-    if free >= bytes + reserve {
-        return Ok(());
-    }
-    Err(Error::State(format!(
-        "the file system of {} is too full: {} MB must be free, of which {} MB are a reserve",
-        directory.display(),
-        (bytes + reserve).div_ceil(1_000_000),
-        reserve.div_ceil(1_000_000)
-    )))
 }

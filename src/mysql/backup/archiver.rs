@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 
-use super::archive::{Archive, Backup, LOGS, Lineage, Segment, entries};
+use super::archive::{Archive, Backup, LOGS, Lineage, Segment};
+use super::directory::entries;
 use super::writer::Writer;
 use super::{LONGEST, Position, events, plan};
 use crate::cluster::configuration::Resource;
@@ -19,7 +20,7 @@ use crate::mysql::state::{Epoch, EpochId};
 use crate::sys::clock;
 
 /// Several heartbeats.
-const SILENCE: Duration = Duration::from_secs(8);
+pub(crate) const SILENCE: Duration = Duration::from_secs(8);
 /// ER_SOURCE_FATAL_ERROR_READING_BINLOG: the server does not have the position.
 const NOT_IN_BINARY_LOG: u16 = 1236;
 
@@ -34,11 +35,13 @@ pub(crate) struct Assignment {
     /// The healthy replicas, which may still have what the primary has not.
     pub(crate) replicas: Vec<String>,
     pub(crate) epoch: Option<Epoch>,
+    /// A server sends nothing while it reads a large event.
+    pub(crate) read_timeout: Duration,
 }
 
 enum Outcome {
     Read,
-    /// The server does not have the transactions that come next.
+    /// The server does not have the transactions that come next, or its copy of them is damaged.
     Refused,
 }
 
@@ -102,7 +105,7 @@ impl Assignment {
         goal: Option<&Position>,
         goes_on: &dyn Fn() -> bool,
     ) -> Result<Outcome> {
-        let mut connection = connect::remote_connection(config, node, SILENCE)?;
+        let mut connection = connect::remote_connection(config, node, self.read_timeout)?;
         let after = match dialect::product(&mut connection)?.family {
             Family::MariaDb => After::MariaDb(&segment.end.list),
             Family::MySql => After::MySql(&segment.end.set),
@@ -110,7 +113,7 @@ impl Assignment {
         let at_end = if goal.is_some() { AtEnd::Wait } else { AtEnd::Stop };
         let mut dump = connection.dump(&after, self.server_id(), at_end)?;
         let mut writer = Writer::new(segment.clone(), goal.cloned());
-        let mut has_position = false;
+        let (began_at, mut has_position) = (segment.end.clone(), false);
         let mut copy = || -> Result<()> {
             while let Some(bytes) = dump.next()? {
                 writer.add(&Event::whole(bytes))?;
@@ -130,6 +133,10 @@ impl Assignment {
                 code: NOT_IN_BINARY_LOG,
                 ..
             }) if !has_position => Ok(Outcome::Refused),
+            Err(error @ Error::BadCopy(_)) if segment.end == began_at => {
+                eprintln!("{error}");
+                Ok(Outcome::Refused)
+            }
             other => other.and(synced).map(|()| Outcome::Read),
         }
     }
@@ -217,4 +224,10 @@ fn set_tail_aside(segment: &Segment, label: &str, is_abandoned: &dyn Fn(&Positio
     }
     kept.store()?;
     Ok(kept)
+}
+
+/// What the server of this node has executed.
+pub(crate) fn position_of(resource: &Resource, node: &str) -> Result<Position> {
+    let (_, config) = config::of(resource, "", LONGEST)?;
+    Ok(observe::remote(&config, node, SILENCE)?.gtids.resume_position())
 }

@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Take};
+use std::path::Path;
 
 use super::Position;
 use super::archive::Segment;
@@ -35,6 +36,18 @@ impl Events {
         open().map_err(|error| Error::file("cannot read", &segment.file, error))
     }
 
+    /// Opens a binary log that a server has written.
+    pub(super) fn open_file(path: &Path) -> Result<Events> {
+        let metadata = path
+            .metadata()
+            .map_err(|error| Error::file("cannot read", path, error))?;
+        Events::open(&Segment {
+            file: path.to_owned(),
+            bytes: metadata.len(),
+            ..Segment::default()
+        })
+    }
+
     /// Whether events end with a CRC. The format description always does, and names the algorithm before it.
     fn has_checksums(&self) -> bool {
         self.description.bytes().iter().rev().nth(4) == Some(&1)
@@ -45,7 +58,7 @@ impl Events {
             return Ok(None);
         }
         let (file, offset) = (&self.segment.file, self.offset);
-        let damaged = || Error::State(format!("{} is damaged at byte {offset}", file.display()));
+        let damaged = || Error::BadCopy(format!("{} is damaged at byte {offset}", file.display()));
         let event = match read(&mut self.file) {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Err(damaged()),
             other => other.map_err(|error| Error::file("cannot read", file, error))?,
@@ -58,7 +71,7 @@ impl Events {
     }
 }
 
-fn read(file: &mut impl Read) -> io::Result<Event> {
+pub(super) fn read(file: &mut impl Read) -> io::Result<Event> {
     let mut bytes = vec![0; HEADER];
     file.read_exact(&mut bytes)?;
     let rest = u32::from_le_bytes([bytes[9], bytes[10], bytes[11], bytes[12]]).saturating_sub(HEADER as u32);

@@ -5,9 +5,15 @@
 
 pub(crate) mod archive;
 pub(crate) mod archiver;
+pub(crate) mod copy_back;
+pub(crate) mod directory;
 mod events;
+pub(crate) mod install;
+pub(crate) mod mirror;
+mod pack;
 pub(crate) mod plan;
-mod replay;
+pub(crate) mod progress;
+pub(crate) mod replay;
 pub(crate) mod scratch;
 pub(crate) mod search;
 pub(crate) mod shared;
@@ -15,7 +21,7 @@ pub(crate) mod take;
 mod writer;
 
 pub(crate) use super::gtid::Position;
-pub(crate) use super::state::{BackupReport, BackupSettings, Restorable};
+pub(crate) use super::state::{BackupEntry, BackupReport, BackupSettings, MirrorRequest, Restorable, Verification};
 
 use std::time::Duration;
 

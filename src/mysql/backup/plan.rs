@@ -58,34 +58,50 @@ fn continues(chain: &[Segment], backup: &Backup) -> bool {
     !backup.is_abandoned && chain.first().is_some_and(fits)
 }
 
-/// For each backup, the longest period. The binary logs may be those of another node. Oldest first.
-pub(crate) fn periods(archives: &[Archive]) -> Vec<Period<'_>> {
-    let mut periods = Vec::new();
-    for backup in archives.iter().flat_map(|archive| &archive.backups) {
-        let chains = archives.iter().flat_map(|archive| chains(&archive.segments));
-        let longest = chains
-            .filter(|chain| continues(chain, backup))
-            .max_by_key(|chain| chain.last().map(|it| it.until));
-        let segments = longest.unwrap_or_default();
-        periods.push(Period { backup, segments });
+/// The longest period of a backup. The binary logs may be those of another node.
+pub(crate) fn period<'a>(backup: &'a Backup, archives: &'a [Archive]) -> Period<'a> {
+    let chains = archives.iter().flat_map(|archive| chains(&archive.segments));
+    let longest = chains
+        .filter(|chain| continues(chain, backup))
+        .max_by_key(|chain| chain.last().map(|it| it.until));
+    Period {
+        backup,
+        segments: longest.unwrap_or_default(),
     }
+}
+
+/// Oldest first.
+pub(crate) fn periods(archives: &[Archive]) -> Vec<Period<'_>> {
+    let backups = archives.iter().flat_map(|archive| &archive.backups);
+    let mut periods = Vec::from_iter(backups.map(|backup| period(backup, archives)));
     periods.sort_by_key(|period| period.backup.finished);
     periods
 }
 
-/// The period with the least to replay.
+/// The period with the least to replay. A backup that has failed its verification is the last resort.
 pub(crate) fn choose<'a>(periods: &[Period<'a>], until: &Until) -> Option<Period<'a>> {
     let fitting = periods.iter().copied().filter(|period| period.reaches(until));
+    let merit = |period: &Period<'_>| (!period.backup.has_failed(), period.backup.finished);
     match until {
-        Until::Latest => fitting.max_by_key(Period::until),
-        Until::Time(_) | Until::Gtid(_) => fitting.max_by_key(|period| period.backup.finished),
+        Until::Latest => fitting.max_by_key(|period| (period.until(), merit(period))),
+        Until::Time(_) | Until::Gtid(_) => fitting.max_by_key(merit),
     }
 }
 
-/// This node's backups that its newest binary logs continue.
+/// The backup for a scheduled verification: one that replays all transactions since the last.
+pub(crate) fn next_to_verify<'a>(periods: &[Period<'a>], verified_at: Option<i64>) -> Option<Period<'a>> {
+    let newest = choose(periods, &Until::Latest)?;
+    let fits = |it: &&Period<'_>| Some(it.backup.finished) <= verified_at && it.until() == newest.until();
+    // After a failure, the backup that replaces the failed one is tested.
+    let mut since_failure = periods.iter().rev().take_while(|it| !it.backup.has_failed());
+    Some(since_failure.find(fits).copied().unwrap_or(newest))
+}
+
+/// This node's backups that its newest binary logs continue, and that have not failed a verification.
 pub(crate) fn restorable(archive: &Archive, cluster_id: &str) -> Option<Restorable> {
     let current = chains(&archive.segments).next_back()?;
-    let is_usable = |backup: &&Backup| backup.lineage.cluster == cluster_id && continues(current, backup);
+    let is_usable =
+        |backup: &&Backup| backup.lineage.cluster == cluster_id && !backup.has_failed() && continues(current, backup);
     let (oldest, newest) = (
         archive.backups.iter().find(is_usable)?,
         archive.backups.iter().rfind(is_usable)?,
@@ -103,18 +119,20 @@ pub(crate) fn horizon(now: i64, keep_days: u16) -> i64 {
 }
 
 /// What can be deleted. A backup goes only when a newer one reaches back to the horizon, here or on another node: `oldest_elsewhere`
-/// has the time of each node's oldest restorable backup.
+/// has the time of each node's oldest restorable backup. The last verified backup stays, without its binary logs.
 pub(crate) fn expired<'a>(
     archive: &'a Archive,
     oldest_elsewhere: &[i64],
     horizon: i64,
-) -> (&'a [Backup], &'a [Segment]) {
+) -> (Vec<&'a Backup>, &'a [Segment]) {
     let mut usable = periods(std::slice::from_ref(archive));
-    usable.retain(|period| period.until() >= horizon);
+    usable.retain(|period| period.until() >= horizon && !period.backup.has_failed());
+    // A node that still receives backups relies on no other.
+    let is_outdated = archive.backups.last().is_none_or(|newest| newest.finished < horizon);
     let times = usable
         .iter()
         .map(|period| &period.backup.finished)
-        .chain(oldest_elsewhere);
+        .chain(oldest_elsewhere.iter().filter(|_| is_outdated));
     let last_needed = times.filter(|time| **time <= horizon).max();
     let count = archive
         .backups
@@ -126,10 +144,46 @@ pub(crate) fn expired<'a>(
         segment.until >= horizon - DAY || kept.iter().any(needs)
     };
     let last = archive.segments.len().saturating_sub(1);
+    let mut expired = Vec::from_iter(backups.iter().filter(|it| Some(*it) != last_verified(archive)));
+    let failed = kept
+        .windows(2)
+        .filter(|two| two[0].has_failed() && two[1].finished <= horizon);
+    expired.extend(failed.map(|two| &two[0]));
     (
-        backups,
+        expired,
         &archive.segments[..archive.segments.iter().position(is_needed).unwrap_or(last)],
     )
+}
+
+fn last_verified(archive: &Archive) -> Option<&Backup> {
+    archive
+        .backups
+        .iter()
+        .rfind(|it| it.verification.is_some() && !it.has_failed())
+}
+
+/// A backup to delete because the data compresses badly: together they may take three uncompressed copies for each week.
+///
+/// It is one whose moments stay restorable from its predecessor, over binary logs that a verification has replayed.
+pub(crate) fn surplus(archive: &Archive, keep_days: u16, verified_at: Option<i64>) -> Option<&Backup> {
+    let budget = 3 * archive.backups.last()?.bytes * u64::from(keep_days.max(7)) / 7;
+    if archive.backups.iter().filter_map(|it| it.compressed_bytes).sum::<u64>() <= budget {
+        return None;
+    }
+    let current = chains(&archive.segments).next_back()?;
+    let is_sound = |it: &&Backup| it.compressed_bytes.is_some() && !it.has_failed() && continues(current, it);
+    let mut candidates = Vec::new();
+    for three in Vec::from_iter(archive.backups.iter().filter(is_sound)).windows(3) {
+        let (backup, gap) = (three[1], three[2].finished - three[0].finished);
+        let is_needed = Some(backup.finished) > verified_at || Some(backup) == last_verified(archive);
+        if !is_needed && gap <= DAY * i64::from(keep_days) {
+            candidates.push((gap, backup));
+        }
+    }
+    candidates
+        .into_iter()
+        .min_by_key(|(gap, _)| *gap)
+        .map(|(_, backup)| backup)
 }
 
 /// Whether some of these transactions from before a failover are certainly not in the new primary's history.

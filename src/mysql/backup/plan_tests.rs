@@ -1,5 +1,6 @@
 use super::super::archive::Lineage;
 use super::*;
+use crate::mysql::backup::Verification;
 use crate::mysql::dialect::Product;
 use crate::mysql::gtid::{mariadb, mysql};
 
@@ -23,7 +24,10 @@ fn archive(after: fn(i64) -> Position, backups: &[i64], segments: &[(i64, i64)])
         lineage: Lineage::default(),
         is_abandoned: false,
         request: 0,
-        bytes: 0,
+        bytes: 100,
+        compressed_bytes: Some(30),
+        verification: None,
+        differing_tables: [].into(),
         server: Product::identify("8.4.2").unwrap(),
         options: Vec::new(),
     };
@@ -120,4 +124,52 @@ fn only_what_the_new_primary_certainly_lacks_is_abandoned() {
         [100, 101].map(|n| is_abandoned(&FAMILIES[1](n), &primary, None)),
         [false, true]
     );
+}
+
+fn verified(error: Option<&str>) -> Option<Verification> {
+    Some(Verification {
+        at: 0,
+        error: error.map(str::to_owned),
+    })
+}
+
+#[test]
+fn a_failed_backup_replaces_none_and_the_last_verified_one_stays() {
+    let mut archive = archive(FAMILIES[0], &[2, 3, 4, 9], &[(1, 20)]);
+    archive.backups[0].verification = verified(None);
+    archive.backups[3].verification = verified(Some("damaged"));
+    assert_eq!(expired(&archive, &[], 19 * DAY).0, [&archive.backups[1]]);
+    assert_eq!(restorable(&archive, "").unwrap().newest, 4 * DAY);
+    assert_eq!(base_for(&[archive], &Until::Latest), Some(4));
+}
+
+#[test]
+fn a_week_of_backups_stays_within_three_copies_however_the_data_compresses() {
+    for percent in [20, 45, 70, 100] {
+        let mut kept = archive(FAMILIES[0], &[], &[(1, 100)]);
+        for day in 1..60 {
+            kept.backups.extend(archive(FAMILIES[0], &[day], &[]).backups);
+            kept.backups.last_mut().unwrap().compressed_bytes = Some(percent);
+            let (oldest, verified_at) = (horizon(day * DAY, 7), Some((day - 1) * DAY));
+            while let Some(gone) = expired(&kept, &[], oldest)
+                .0
+                .pop()
+                .or(surplus(&kept, 7, verified_at))
+                .cloned()
+            {
+                kept.backups.retain(|it| *it != gone);
+            }
+            assert!(kept.backups.len() as u64 * percent <= 300, "{percent}% on day {day}");
+            assert!(kept.backups[0].finished <= oldest.max(DAY));
+            let base = next_to_verify(&periods(std::slice::from_ref(&kept)), verified_at)
+                .unwrap()
+                .backup
+                .finished;
+            kept.backups
+                .iter_mut()
+                .find(|it| it.finished == base)
+                .unwrap()
+                .verification = verified(None);
+        }
+    }
 }

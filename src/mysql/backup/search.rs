@@ -1,18 +1,23 @@
 //! Finds the transactions that changed a table, so that an administrator can find a mistake among them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::Duration;
 
-use super::Position;
-use super::archive::Segment;
-use super::events::Events;
+use super::archive::{CLOCK_SKEW_SECONDS, Segment};
+use super::events::{self, Events};
+use super::{LONGEST, Position};
+use crate::cluster::configuration::Resource;
 use crate::error::Result;
+use crate::mysql::config;
 use crate::mysql::server::log_events::{Event, RowChange};
+use crate::mysql::server::{connect, log_files};
 
 /// How many of the latest changes, of the latest statements and of the largest changes are kept.
 const EACH: usize = 8;
 const TEXT: usize = 200;
-/// MySQL's `binlog_transaction_compression`.
-const COMPRESSED: u8 = 40;
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// `SCHEMA.TABLE`, or one name that may be either. Case is ignored.
 pub(crate) struct Name {
@@ -36,8 +41,6 @@ pub(crate) struct Change {
 #[derive(Default)]
 pub(crate) struct Found {
     pub(crate) total: u64,
-    /// Transactions that could not be searched.
-    pub(crate) compressed: u64,
     latest: VecDeque<Change>,
     statements: VecDeque<Change>,
     largest: Vec<Change>,
@@ -100,10 +103,10 @@ impl Change {
 
 impl Found {
     /// Oldest first.
-    pub(crate) fn changes(&self) -> Vec<&Change> {
+    pub(crate) fn changes(&self) -> Vec<Change> {
         let all = self.latest.iter().chain(&self.statements).chain(&self.largest);
         let by_number: BTreeMap<u64, &Change> = all.map(|change| (change.number, change)).collect();
-        by_number.into_values().collect()
+        by_number.into_values().cloned().collect()
     }
 
     fn add(&mut self, mut change: Change) {
@@ -139,28 +142,58 @@ pub(crate) fn search(
     let mut found = Found::default();
     for (index, segment) in segments.iter().enumerate().filter(|(_, it)| it.until >= period.start) {
         tell(format!("searching file {} of {}", index + 1, segments.len()));
-        let mut events = Events::open(segment)?;
-        let (mut current, mut tables, mut annotation) = (None::<Change>, BTreeSet::new(), None);
-        while let Some(event) = events.next()? {
-            if let Some(gtid) = event.gtid() {
-                current.take().into_iter().for_each(|change| found.add(change));
-                let time = event.commit_time();
-                current = period.contains(&time).then(|| Change {
-                    gtid,
-                    time,
-                    ..Change::default()
-                });
-                tables.clear();
-                annotation = None;
-            } else if let Some(change) = &mut current {
-                found.compressed += u64::from(event.kind() == COMPRESSED);
-                annotation = event.annotation().or(annotation);
-                note(change, &event, name, &mut tables, annotation.as_deref());
+        scan(Events::open(segment)?, name, &mut |change| {
+            if period.contains(&change.time) {
+                found.add(change);
             }
-        }
-        current.into_iter().for_each(|change| found.add(change));
+        })?;
     }
     Ok(found)
+}
+
+/// Looks up the text of row changes in the binary logs of this node's server. The archive lacks it on MariaDB, because the driver
+/// cannot ask for annotations.
+pub(crate) fn add_statements(resource: &Resource, name: &Name, changes: &mut [Change]) -> Result<()> {
+    let (_, config) = config::of(resource, "", LONGEST)?;
+    let base = connect::local(&config, QUERY_TIMEOUT)?.observe()?.binlog_base;
+    for file in log_files::list(Path::new(&base))? {
+        let ended = file.metadata().map_or(0, |metadata| metadata.mtime());
+        if changes
+            .iter()
+            .any(|it| it.text.is_none() && !it.gtid.list.is_empty() && it.time <= ended)
+        {
+            scan(Events::open_file(&file)?, name, &mut |logged| {
+                if let Some(change) = changes.iter_mut().find(|it| it.gtid == logged.gtid) {
+                    change.text = change.text.take().or(logged.text);
+                }
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// Calls `each` with what every transaction did to the table, which may be nothing.
+fn scan(mut events: Events, name: &Name, each: &mut dyn FnMut(Change)) -> Result<()> {
+    let (mut change, mut tables, mut annotation) = (Change::default(), BTreeSet::new(), None);
+    while let Some(event) = events.next()? {
+        if let Some(gtid) = event.gtid() {
+            each(std::mem::take(&mut change));
+            (change.gtid, change.time, annotation) = (gtid, event.commit_time(), None);
+            tables.clear();
+        }
+        let mut inspect = |event: &Event| {
+            annotation = event.annotation().or(annotation.take());
+            note(&mut change, event, name, &mut tables, annotation.as_deref());
+        };
+        inspect(&event);
+        if let Some(mut payload) = event.payload() {
+            while let Ok(inner) = events::read(&mut payload) {
+                inspect(&inner);
+            }
+        }
+    }
+    each(change);
+    Ok(())
 }
 
 fn note(change: &mut Change, event: &Event, name: &Name, tables: &mut BTreeSet<[u8; 6]>, annotation: Option<&str>) {
@@ -199,6 +232,28 @@ pub(crate) fn time_of(segments: &[Segment], gtid: &Position) -> Result<Option<i6
         }
     }
     Ok(None)
+}
+
+/// The first transaction that committed at this time or later.
+///
+/// A session can set its timestamp to the future. Such a transaction committed no later than it arrived, or than the next one.
+pub(crate) fn first_since(segments: &[Segment], time: i64) -> Result<Option<Position>> {
+    let mut doubtful = None;
+    for segment in segments.iter().filter(|segment| segment.until >= time) {
+        let mut events = Events::open(segment)?;
+        while let Some(event) = events.next()? {
+            let Some(gtid) = event.gtid() else { continue };
+            let arrived = segment.arrived_by(events.offset);
+            if event.commit_time().min(arrived) < time {
+                doubtful = None;
+            } else if event.commit_time() > arrived + CLOCK_SKEW_SECONDS {
+                doubtful = doubtful.or(Some(gtid));
+            } else {
+                return Ok(doubtful.or(Some(gtid)));
+            }
+        }
+    }
+    Ok(doubtful)
 }
 
 #[cfg(test)]

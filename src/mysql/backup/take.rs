@@ -1,29 +1,53 @@
 //! Takes a physical backup of this node's server.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::archive::{Archive, BACKUPS, Backup, create_passage, entries, remove_tree, require_room, set_mode};
-use super::archiver::Assignment;
-use super::scratch::server::{Runtime, Server, create_for, require_access};
-use super::{LONGEST, Position, plan};
+use super::archive::{BACKUPS, Backup};
+use super::archiver::{self, Assignment};
+use super::directory::{self, create_for, create_passage, entries, remove_tree, require_room};
+use super::{LONGEST, pack};
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::config::{self, Config};
-use crate::mysql::dialect::{Family, Product};
-use crate::mysql::reseed::{give, local};
-use crate::mysql::server::{connect, daemon, datadir};
+use crate::mysql::reseed::{give, local, position};
+use crate::mysql::server::temporary::{self, Server};
+use crate::mysql::server::{connect, daemon};
 use crate::mysql::state;
-use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files};
 
-const ASK: Duration = Duration::from_secs(20);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 const CATCH_UP: Duration = Duration::from_secs(600);
 
-/// A backup is written under this name, and renamed when it is complete.
-fn partial(root: &Path) -> PathBuf {
-    root.join(BACKUPS).join("running.partial")
+/// The directories of a running backup.
+pub(crate) struct Partial {
+    /// Has the uncompressed copy.
+    pub(super) work: PathBuf,
+    /// Is renamed when the backup is complete.
+    pub(super) backup: PathBuf,
+}
+
+impl Partial {
+    pub(crate) fn of(assignment: &Assignment) -> Partial {
+        let backups = assignment.root.join(BACKUPS);
+        Partial {
+            work: directory::workspace(&backups).join(format!("copy-{}.partial", assignment.resource.id)),
+            backup: backups.join("running.partial"),
+        }
+    }
+
+    /// Where the copy arrives. Its parent belongs to the server's user.
+    pub(super) fn data(&self) -> PathBuf {
+        self.work.join("work/data")
+    }
+
+    pub(crate) fn remove(&self) -> Result<()> {
+        remove_tree(&directory::runtime_of(&self.work))?;
+        remove_tree(&self.work)?;
+        remove_tree(&self.backup)
+    }
 }
 
 /// Refuses a directory that a rebuild would move, or that the server would take for a schema.
@@ -40,13 +64,6 @@ pub(crate) fn require_outside_data(resource: &Resource, directory: &Path) -> Res
     Ok(())
 }
 
-/// How far the running backup is.
-pub(crate) fn percent(assignment: &Assignment) -> Result<u64> {
-    let (_, config) = config::of(&assignment.resource, &assignment.own_name, LONGEST)?;
-    let copied = give::size(&partial(&assignment.root).join("work/data"));
-    Ok((100 * copied / give::size(&config.datadir).max(1)).min(99))
-}
-
 /// Deletes what an interrupted backup or deletion has left.
 pub(crate) fn remove_partial(root: &Path) -> Result<()> {
     let mut paths = entries(&root.join(BACKUPS))?.into_iter();
@@ -56,101 +73,80 @@ pub(crate) fn remove_partial(root: &Path) -> Result<()> {
     })
 }
 
+/// The caller removes the [`Partial`] directories before and afterwards.
 pub(crate) fn take(assignment: &Assignment, request: u64) -> Result<()> {
-    let (_, config) = config::of(&assignment.resource, &assignment.own_name, LONGEST)?;
-    remove_partial(&assignment.root)?;
-    let taken = write(&config, assignment, request);
-    taken.and(remove_partial(&assignment.root))
-}
-
-fn write(config: &Config, assignment: &Assignment, request: u64) -> Result<()> {
-    let (root, directory) = (&assignment.root, partial(&assignment.root));
+    let config = &config::of(&assignment.resource, &assignment.own_name, LONGEST)?.1;
+    let partial = Partial::of(assignment);
+    create_passage(&partial.work)?;
     let size = give::size(&config.datadir);
-    require_room(root, size + size / 10)?;
-    let before = await_archive_start(config, root)?;
-    let server = daemon::product(&daemon::binary(config)?, Deadline::after(ASK))?;
-    let work = directory.join("work");
-    create_passage(&directory)?;
+    require_room(&partial.work, size + size / 10)?;
+    let before = catch_up(config, assignment)?;
+    let server = daemon::product(&daemon::binary(config)?, Deadline::after(QUERY_TIMEOUT))?;
+    let (work, runtime) = (
+        partial.work.join("work"),
+        directory::admit_server(config, &partial.work)?,
+    );
     create_for(config, &work)?;
-    require_access(config, &work)?;
-    let runtime = Runtime::create(config, &directory)?;
-    local::copy(config, &assignment.own_name, server.family, &work, &runtime.socket())?;
+    local::copy(
+        config,
+        &assignment.own_name,
+        server.family,
+        &work,
+        &temporary::socket(&runtime),
+    )?;
     // The commit times of the transactions in it are rounded down.
     let finished = clock::unix_seconds() + 1;
-    let after = connect::local(config, ASK)?.observe()?;
+    let after = connect::local(config, QUERY_TIMEOUT)?.observe()?;
     if before.read_only && after.read_only && after.own_transactions() != before.own_transactions() {
         return Err(Error::State(
             "this replica had local writes during the backup".to_owned(),
         ));
     }
-    let before = before.gtids.resume_position();
-    let options = local::options(config)?;
-    let position = before.followed_by(&position_of(config, server, &work.join("data"), &options, &runtime)?);
-    runtime.remove()?;
-    // From here on, the server's user can neither read nor change it.
-    set_mode(&directory, 0o700)?;
-    rename(&work.join("data"), &directory.join("data"))?;
-    remove_tree(&work)?;
-    let sync = Command::new("sync").args(["-f".to_owned(), directory.display().to_string()]);
-    sync.output(Deadline::after(LONGEST))?;
-    let backup = Backup {
-        bytes: give::size(&directory.join("data")),
-        node: assignment.own_name.clone(),
-        epoch: assignment.epoch_number(),
-        lineage: assignment.lineage(),
-        is_abandoned: false,
-        directory,
-        finished,
-        position,
-        request,
-        server,
-        options,
-    };
-    backup.store()?;
-    let name = clock::stamp_of(finished).replace([':', '-'], "");
-    rename(&backup.directory, &backup.directory.with_file_name(name))?;
-    files::sync_directory(&root.join(BACKUPS)).map_err(|error| Error::file("cannot sync", root, error))
-}
-
-/// The archive begins at the primary's position, which a replica must reach first. Returns the server's state then.
-fn await_archive_start(config: &Config, root: &Path) -> Result<state::Server> {
-    let waiting_for = "this server to reach the beginning of the archived binary logs";
-    Deadline::after(CATCH_UP).poll(waiting_for, Duration::from_secs(1), || {
-        let archive = Archive::load(root)?;
-        let first = plan::chains(&archive.segments).next_back().and_then(<[_]>::first);
-        let server = connect::local(config, ASK)?.observe()?;
-        let has_reached = first.is_some_and(|first| server.gtids.resume_position().reaches(&first.start));
-        Ok(has_reached.then_some(server))
-    })
-}
-
-/// A clone shows its position only once a server has recovered it.
-fn position_of(
-    config: &Config,
-    server: Product,
-    data: &Path,
-    options: &[String],
-    runtime: &Runtime,
-) -> Result<Position> {
-    if server.family == Family::MariaDb {
-        return Ok(datadir::backup_note(data)?
-            .map(|note| note.position)
-            .unwrap_or_default());
-    }
+    let options = local::current_options(config, server.family)?;
     let copy = Server {
         config,
         family: server.family,
-        data,
-        options,
-        runtime,
+        data: &partial.data(),
+        options: &options,
+        overrides: &[],
+        runtime: &runtime,
     };
-    copy.without_accounts(|connection| {
-        connection.run("RESET REPLICA ALL")?;
-        let row = connection.row("SELECT @@GLOBAL.gtid_executed AS executed")?;
-        Position::parse(row.text(&["executed"])?).map_err(Error::State)
-    })
+    let position = position::of_copy(copy, connect::local_connection(config, CATCH_UP)?)?;
+    let data = partial.work.join("data");
+    std::fs::rename(partial.data(), &data).map_err(|error| Error::file("cannot create", &data, error))?;
+    remove_tree(&work)?;
+    files::private_directory(&partial.backup)?;
+    let manifest = pack::pack(&data, &partial.backup)?;
+    pack::check(&partial.backup)?;
+    let backup = Backup {
+        directory: partial.backup,
+        node: assignment.own_name.clone(),
+        finished,
+        position: before.gtids.resume_position().followed_by(&position),
+        epoch: assignment.epoch_number(),
+        lineage: assignment.lineage(),
+        is_abandoned: false,
+        request,
+        bytes: manifest.bytes(),
+        compressed_bytes: Some(manifest.compressed_bytes()),
+        server,
+        options,
+        verification: None,
+        differing_tables: BTreeSet::new(),
+    };
+    backup.store()?;
+    directory::publish(&backup.directory, &backup.name())
 }
 
-fn rename(from: &Path, to: &Path) -> Result<()> {
-    std::fs::rename(from, to).map_err(|error| Error::file("cannot create", to, error))
+/// An archive begins at the primary's position, which a replica must reach first. Returns the server's state then.
+fn catch_up(config: &Config, assignment: &Assignment) -> Result<state::Server> {
+    let goal = archiver::position_of(&assignment.resource, &assignment.primary)?;
+    Deadline::after(CATCH_UP).poll(
+        "this server to catch up with the primary",
+        Duration::from_millis(200),
+        || {
+            let server = connect::local(config, QUERY_TIMEOUT)?.observe()?;
+            Ok(server.gtids.resume_position().reaches(&goal).then_some(server))
+        },
+    )
 }

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::Position;
-use super::archive::{Segment, require_room};
+use super::archive::{Arrival, CLOCK_SKEW_SECONDS, Segment};
+use super::directory::require_room;
 use crate::error::{Error, Result};
 use crate::mysql::server::log_events::{Event, MAGIC};
 use crate::sys::deadline::Deadline;
@@ -93,7 +94,11 @@ impl Writer {
     fn complete_transaction(&mut self) {
         if let Some((gtid, time)) = self.arriving.take() {
             self.segment.end = self.segment.end.followed_by(&gtid);
-            self.segment.until = self.segment.until.max(time.min(clock::unix_seconds()));
+            let now = clock::unix_seconds();
+            if time > now + CLOCK_SKEW_SECONDS {
+                self.segment.note_arrival(now, self.written);
+            }
+            self.segment.until = self.segment.until.max(time.min(now));
             self.segment.bytes = self.written;
         }
     }
@@ -149,6 +154,11 @@ fn ends_transaction(event: &Event) -> bool {
 }
 
 impl Segment {
+    fn note_arrival(&mut self, at: i64, bytes: u64) {
+        self.arrivals.pop_if(|last| last.at == at);
+        self.arrivals.push(Arrival { at, bytes });
+    }
+
     /// The empty segment that continues this one.
     pub(super) fn successor(&self) -> Segment {
         let number = self.number + 1;
@@ -159,6 +169,7 @@ impl Segment {
             start: self.end.clone(),
             since: self.until,
             bytes: 0,
+            arrivals: Vec::new(),
             ..self.clone()
         }
     }

@@ -68,7 +68,7 @@ impl std::fmt::Debug for Configured {
     }
 }
 
-fn canonical(name: &str) -> String {
+pub(super) fn canonical(name: &str) -> String {
     name.replace('-', "_").trim_start_matches("loose_").to_owned()
 }
 

@@ -5,6 +5,7 @@
 pub(super) mod configured;
 pub(super) mod credentials;
 mod filters;
+pub(super) mod portable;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -10,8 +10,8 @@ use crate::mysql::gtid::mariadb::GtidList;
 use crate::mysql::gtid::mysql::GtidSet;
 
 const DOING: &str = "reading the binary log";
-/// Asks MariaDB for the statements behind row events.
-const MARIADB_ANNOTATIONS: BinlogDumpFlags = BinlogDumpFlags::from_bits_retain(2);
+/// Rotate, format description and heartbeat events, which the server makes up or changes for a dump.
+const MADE_FOR_DUMP: [u8; 4] = [4, 15, 27, 41];
 
 /// What the server does at the end of its binary log.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl Connection {
                     "SET @mariadb_slave_capability = 4, @slave_gtid_strict_mode = 1, @slave_connect_state = {}",
                     quote(&list.to_string())
                 ))?;
-                request.with_flags(flags | MARIADB_ANNOTATIONS)
+                request.with_flags(flags)
             }
             After::MySql(set) => {
                 let sids: std::io::Result<Vec<_>> = set.parts().iter().map(|part| part.parse()).collect();
@@ -71,9 +71,18 @@ impl Dump {
             return Ok(None);
         };
         let event = event.map_err(|error| classify(error, DOING, &self.address))?;
-        let mut bytes = Vec::new();
+        let mut bytes = Vec::with_capacity(event.header().event_size() as usize);
         let written = event.write(BinlogVersion::Version4, &mut bytes);
         written.map_err(|error| Error::os(DOING, error))?;
+        // The driver has computed a new checksum.
+        let is_original = !MADE_FOR_DUMP.contains(&event.header().event_type_raw());
+        if is_original && event.checksum().is_some_and(|received| !bytes.ends_with(&received)) {
+            return Err(Error::BadCopy(format!(
+                "the binary log of {} has an event with a wrong checksum, which ends at byte {}",
+                self.address,
+                event.header().log_pos()
+            )));
+        }
         Ok(Some(bytes))
     }
 }

@@ -143,7 +143,7 @@ pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: OnPr
 }
 
 /// The temporary server encrypts the keys of encrypted tablespaces again, with a master key that it stores in this node's keyring.
-pub(super) fn keyring_options(datadir: &Path, options: &Configured) -> Vec<String> {
+fn keyring_options(datadir: &Path, options: &Configured) -> Vec<String> {
     let mut arguments = Vec::new();
     for (name, value) in options.iter() {
         if name == "early_plugin_load" || name == "plugin_dir" {

@@ -1,12 +1,17 @@
-//! A copy of this node's running server in another directory, for a backup.
+//! Copies of the data that stay on this machine: from its server into a backup, and from a restore into its data directory.
 
 use std::path::Path;
 
-use super::{LONGEST, clone, files, give, raise_open_files_limit, refuse_empty, take};
+use super::{
+    LONGEST, OldData, SILENCE, clone, exchange, files, give, locations_outside, raise_open_files_limit, refuse_empty,
+    run_in, take,
+};
 use crate::error::Result;
 use crate::mysql::config::Config;
+use crate::mysql::config::portable::Setting;
 use crate::mysql::dialect::Family;
-use crate::mysql::server::{daemon, tables};
+use crate::mysql::server::{connect, daemon, tables};
+use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
 /// Leaves a data directory in `work/data`. `work` and the directory of `socket` belong to the server's user.
@@ -38,36 +43,53 @@ pub(crate) fn copy(config: &Config, own_name: &str, family: Family, work: &Path,
     }
 }
 
-/// The options that a server needs to open such a copy. None of them has a secret.
-pub(crate) fn options(config: &Config) -> Result<Vec<String>> {
-    const NAMES: [&str; 14] = [
-        "lower_case_table_names",
-        "innodb_page_size",
-        "innodb_data_file_path",
-        "innodb_strict_mode",
-        "innodb_default_row_format",
-        "innodb_encrypt_tables",
-        "innodb_encrypt_log",
-        "default_storage_engine",
-        "character_set_server",
-        "collation_server",
-        "default_time_zone",
-        "plugin_load",
-        "plugin_load_add",
-        "file_key_management_encryption_algorithm",
-    ];
-    let configured = daemon::options(config)?;
-    let mut options = clone::keyring_options(&config.datadir, &configured);
-    for (name, value) in configured.iter() {
-        let in_datadir = |path: &str| config.datadir.join(path).display().to_string();
-        let value = match (name, value.strip_prefix("FILE:")) {
-            ("file_key_management_filename", _) => in_datadir(value),
-            ("file_key_management_filekey", Some(path)) => format!("FILE:{}", in_datadir(path)),
-            _ if NAMES.contains(&name) => value.to_owned(),
-            _ => continue,
-        };
-        let equals = if value.is_empty() { "" } else { "=" };
-        options.push(format!("--loose-{name}{equals}{value}"));
+/// The options from this node's files that go with a copy of its data. None of them has a secret.
+pub(crate) fn configured_options(config: &Config) -> Result<Vec<String>> {
+    let settings = Setting::parse_all(&daemon::configured_options(config, Deadline::after(SILENCE))?);
+    Ok(settings.iter().filter_map(|it| it.for_copy(&config.datadir)).collect())
+}
+
+/// The same with those from the running server's command line, `SET GLOBAL` and `SET PERSIST`.
+pub(crate) fn current_options(config: &Config, family: Family) -> Result<Vec<String>> {
+    let query = match family {
+        Family::MariaDb => {
+            "SELECT CONCAT(VARIABLE_NAME, '=', GLOBAL_VALUE) AS setting FROM information_schema.SYSTEM_VARIABLES \
+            WHERE GLOBAL_VALUE_ORIGIN IN ('SQL', 'COMMAND-LINE') AND COMMAND_LINE_ARGUMENT IN ('REQUIRED', 'OPTIONAL')"
+        }
+        Family::MySql => {
+            "SELECT CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE) AS setting FROM performance_schema.variables_info \
+            JOIN performance_schema.global_variables USING (VARIABLE_NAME) \
+            WHERE VARIABLE_SOURCE IN ('DYNAMIC', 'PERSISTED', 'COMMAND_LINE')"
+        }
+    };
+    let mut options = configured_options(config)?;
+    for row in connect::local_connection(config, SILENCE)?.rows(query)? {
+        // An unset variable is shown as empty, which its option may not accept.
+        if let Some(setting) = row.get(&["setting"]).filter(|it| !it.ends_with('=')) {
+            options.extend(Setting::parse(setting).for_copy(&config.datadir));
+        }
     }
     Ok(options)
+}
+
+/// Moves the contents of `data` to the file system of the data directory, for [`install`]. The server may be running.
+pub(crate) fn receive(config: &Config, data: &Path) -> Result<()> {
+    const MOVE: &str =
+        r#"cd / && mkdir "$2" && find "$1" -mindepth 1 -maxdepth 1 -exec mv -Z -t "$2" -- {} + && sync -f "$2""#;
+    files::run(config, files::BEGIN)?;
+    let paths = [data, &files::new_data(&config.datadir)].map(|path| path.display().to_string());
+    let command = Command::new("sh").args(["-c", MOVE, "sh"]).args(paths);
+    command
+        .under(&daemon::account(config)?)
+        .output(Deadline::after(LONGEST))
+        .map(drop)
+}
+
+/// Puts the received data in place of the stopped server's, which is kept.
+pub(crate) fn install(config: &Config) -> Result<()> {
+    let outside = locations_outside(config)?;
+    exchange(config, OldData::KeepForSetup, &outside)?;
+    files::run(config, files::ARCHIVE)?;
+    run_in(config, files::ARCHIVE, &outside)?;
+    files::run(config, files::END)
 }

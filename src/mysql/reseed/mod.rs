@@ -15,6 +15,7 @@ mod keys;
 mod layout;
 pub(crate) mod local;
 mod old_data;
+pub(super) mod position;
 mod take;
 mod version;
 
@@ -62,7 +63,7 @@ struct Request {
 }
 
 /// What only a node of this cluster can say to the owner of that certificate.
-fn proof(config: &Config, fingerprint: &str) -> Result<Hmac<Sha256>> {
+pub(super) fn proof(config: &Config, fingerprint: &str) -> Result<Hmac<Sha256>> {
     let password = config.replication.credentials.login()?.password;
     let password = password.ok_or_else(|| {
         Error::State(
@@ -86,7 +87,7 @@ fn error_attribute(instance: &str) -> String {
 }
 
 /// `mariadb-backup` keeps every tablespace open, and would inherit systemd's soft limit of 1,024 files.
-fn raise_open_files_limit() -> Result<()> {
+pub(super) fn raise_open_files_limit() -> Result<()> {
     let failed = |errno| Error::os("raising the limit of open files", errno);
     let (_, hard) = getrlimit(Limit::RLIMIT_NOFILE).map_err(failed)?;
     // In a container, even root may be unable to raise the hard limit.
@@ -257,19 +258,8 @@ fn fetch(
 
 /// Puts the copy that has arrived in place of the old data.
 fn install(context: &Context, config: &Config, product: Product, old: OldData, outside: &[Location]) -> Result<()> {
-    let run_outside = |step| {
-        outside
-            .iter()
-            .try_for_each(|location| files::run_at(config, step, location))
-    };
-    files::run(config, files::EXCHANGE)?;
-    run_outside(files::LOGS)?;
-    if old == OldData::Discard {
-        run_outside(files::DISCARD_LOGS)?;
-    }
-    for location in layout::locations(&config.datadir, &daemon::options(config)?) {
-        files::place(config, &location)?;
-    }
+    let run_outside = |step| run_in(config, step, outside);
+    exchange(config, old, outside)?;
     if product.family == Family::MySql {
         launch::forget_source(context, config)?;
         if let Err(error) = refuse_empty(&tables::not_crash_safe(&config.datadir)) {
@@ -293,6 +283,24 @@ fn install(context: &Context, config: &Config, product: Product, old: OldData, o
         run_outside(files::KEEP_AUTOMATIC)?;
     }
     files::run(config, files::END)
+}
+
+fn exchange(config: &Config, old: OldData, outside: &[Location]) -> Result<()> {
+    files::run(config, files::EXCHANGE)?;
+    run_in(config, files::LOGS, outside)?;
+    if old == OldData::Discard {
+        run_in(config, files::DISCARD_LOGS, outside)?;
+    }
+    for location in layout::locations(&config.datadir, &daemon::options(config)?) {
+        files::place(config, &location)?;
+    }
+    Ok(())
+}
+
+fn run_in(config: &Config, step: &str, locations: &[Location]) -> Result<()> {
+    locations
+        .iter()
+        .try_for_each(|location| files::run_at(config, step, location))
 }
 
 /// Looks for the failures that would otherwise appear only after the transfer.

@@ -9,11 +9,11 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::files::new_data;
-use super::{LONGEST, OnProgress, Progress, Request, SILENCE, attribute, error_attribute, proof, version};
+use super::{LONGEST, OnProgress, Progress, Request, SILENCE, attribute, error_attribute, position, proof, version};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
-use crate::mysql::server::daemon;
+use crate::mysql::server::{daemon, observe};
 use crate::ocf::env::Context;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
@@ -44,7 +44,8 @@ pub(super) fn take(
     for program in ["mbstream", "mariadb-backup"] {
         Command::new(program).args(["--help"]).run(Deadline::after(ANSWER))?;
     }
-    let mut listener = Listener::open()?;
+    let was_primary = has_no_source(config, from);
+    let mut listener = listen()?;
     let request = Request {
         from: from.to_owned(),
         fingerprint: listener.fingerprint.to_string(),
@@ -100,9 +101,23 @@ pub(super) fn take(
         &target,
         daemon::options(config)?.value("innodb_buffer_pool_size"),
     )?;
+    if !was_primary || !has_no_source(config, from) {
+        position::correct_note(config, from)?;
+    }
     // Without it, the server only runs mariadb-upgrade.
     let _ = version::restore(context, config, &request, &target);
     Ok(())
+}
+
+/// The backup service uses the port too, for some seconds.
+fn listen() -> Result<Listener<u64>> {
+    let opened = Deadline::after(ANSWER).poll("a free port", STEP, || Ok(Listener::open().ok()));
+    opened.or_else(|_| Listener::open())
+}
+
+/// `mariadb-backup` notes the right position of such a server.
+fn has_no_source(config: &Config, donor: &str) -> bool {
+    observe::remote(config, donor, ANSWER).is_ok_and(|server| !server.read_only && server.link.is_none())
 }
 
 /// Applies the redo log, so that a server can start on the copy.

@@ -24,6 +24,7 @@ pub(super) mod salvage;
 mod socket_lock;
 pub(super) mod stop_replication;
 pub(crate) mod tables;
+pub(super) mod temporary;
 pub(super) mod unit;
 mod unit_text;
 pub(super) mod watched;

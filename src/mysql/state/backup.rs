@@ -18,6 +18,16 @@ pub(crate) struct BackupSettings {
     pub(crate) revision: u64,
     /// Counts the backups that an administrator has asked for.
     pub(crate) request: u64,
+    /// The time between two test restores, or 0 for none. Absent for the default.
+    pub(crate) verify_hours: Option<u16>,
+    /// The shell command that copies a node's directory off-site.
+    pub(crate) ship: Option<String>,
+}
+
+impl BackupSettings {
+    pub(crate) fn verify_hours(&self) -> u16 {
+        self.verify_hours.unwrap_or(24)
+    }
 }
 
 /// What each node publishes about its directory.
@@ -39,6 +49,65 @@ pub(crate) struct BackupReport {
     pub(crate) percent: Option<u64>,
     pub(crate) backup_error: Option<String>,
     pub(crate) archive_error: Option<String>,
+    /// Its newest backups, oldest first. None from release 1.0.0.
+    pub(crate) backups: Option<Vec<BackupEntry>>,
+    /// Since when its archive has no gap.
+    pub(crate) archived_since: Option<i64>,
+    pub(crate) has_scratch: bool,
+    pub(crate) is_verifying: bool,
+    /// Why a test restore could not be carried out. This says nothing about the backup.
+    pub(crate) verify_error: Option<String>,
+    pub(crate) is_mirroring: bool,
+    pub(crate) mirror_request: Option<MirrorRequest>,
+    pub(crate) mirror_error: Option<String>,
+    /// Its off-site copy can be restored up to this time.
+    pub(crate) shipped_until: Option<i64>,
+    pub(crate) ship_error: Option<String>,
+}
+
+impl BackupReport {
+    pub(crate) fn entries(&self) -> &[BackupEntry] {
+        self.backups.as_deref().unwrap_or_default()
+    }
+
+    pub(crate) fn holds(&self, finished: i64) -> bool {
+        self.entries().iter().any(|backup| backup.finished == finished)
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BackupEntry {
+    /// Identifies the backup on all nodes.
+    pub(crate) finished: i64,
+    /// The node that took it.
+    pub(crate) node: String,
+    /// The [`BackupSettings::request`] when it began.
+    pub(crate) request: u64,
+    pub(crate) bytes: u64,
+    pub(crate) compressed_bytes: Option<u64>,
+    pub(crate) verification: Option<Verification>,
+}
+
+impl BackupEntry {
+    pub(crate) fn stored_bytes(&self) -> u64 {
+        self.compressed_bytes.unwrap_or(self.bytes)
+    }
+}
+
+/// The last test restore of a backup, with its binary logs. A later one is greater.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Verification {
+    pub(crate) at: i64,
+    pub(crate) error: Option<String>,
+}
+
+/// Asks a node to send one of its backups.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct MirrorRequest {
+    pub(crate) from: String,
+    pub(crate) finished: i64,
+    /// Of the certificate with which the recipient listens.
+    pub(crate) fingerprint: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,16 +1,10 @@
-//! Times and GTIDs as people type them.
+//! The arguments of `baton backup` and `baton restore`, as people type them.
 
-use std::time::Duration;
-
+use super::time;
 use crate::error::{Error, Result};
 use crate::mysql::backup::Position;
+use crate::mysql::backup::copy_back::TableName;
 use crate::mysql::backup::plan::Until;
-use crate::ocf::env::Env;
-use crate::sys::clock;
-use crate::sys::command::Command;
-use crate::sys::deadline::Deadline;
-
-const EXAMPLES: &str = "'2027-03-01 14:02', '14:02:30', 'yesterday 23:00 UTC' or '10 minutes ago'";
 
 pub(super) fn minute_of_day(text: &str) -> std::result::Result<u16, String> {
     let (hour, minute) = text.trim().split_once(':').unwrap_or((text, "0"));
@@ -34,36 +28,39 @@ pub(super) fn until(text: &str) -> Result<Until> {
                 "{text} names several transactions: give the one to stop before, as `baton restore --list TABLE` shows it"
             ))),
         },
-        _ => time(text).map(Until::Time),
+        _ => time::parse(text).map(Until::Time),
     }
 }
 
-/// Seconds since 1970. GNU date knows the spellings, the zones and daylight saving time.
-pub(super) fn time(text: &str) -> Result<i64> {
-    let text = text.trim();
-    if text.eq_ignore_ascii_case("now") {
-        // What committed in this second belongs to it.
-        return Ok(clock::unix_seconds() + 1);
+pub(super) fn gtid(text: &str) -> std::result::Result<Position, String> {
+    match until(text) {
+        Ok(Until::Gtid(gtid)) => Ok(gtid),
+        _ => Err("expected the GTID of one transaction".to_owned()),
     }
-    let unclear = || {
-        Error::State(format!(
-            "'{text}' is not a time that baton understands: write it like {EXAMPLES}"
-        ))
-    };
-    // In 03/01/2027, the month is first or second, depending on the country.
-    let is_ambiguous = |word: &str| word.split_once('/').is_some_and(|(first, _)| first.len() <= 2);
-    if text.is_empty() || text.split_whitespace().any(is_ambiguous) {
-        return Err(unclear());
-    }
-    let mut date = Command::new("date").args([format!("--date={text}"), "+%s".to_owned()]);
-    if let Some(zone) = Env::from_process().get("TZ") {
-        date = date.variable("TZ", zone);
-    }
-    let printed = date.run(Deadline::after(Duration::from_secs(10)))?.stdout;
-    printed.trim().parse().map_err(|_| unclear())
 }
 
-/// The same for another node, whose clock and zone may differ.
+pub(super) fn backup(text: &str) -> std::result::Result<i64, String> {
+    time::of_backup(text).ok_or_else(|| "expected a name from `baton backup`, such as 20270301T023000Z".to_owned())
+}
+
+pub(super) fn table(text: &str) -> Result<TableName> {
+    let dot = text
+        .match_indices('.')
+        .find(|(at, _)| text[..*at].matches('`').count().is_multiple_of(2));
+    let (at, _) = dot.ok_or_else(|| Error::State(format!("--table {text} lacks its schema: write SCHEMA.TABLE")))?;
+    Ok(TableName {
+        schema: unquoted(&text[..at]),
+        name: unquoted(&text[at + 1..]),
+    })
+}
+
+/// A name may be in backticks.
+pub(super) fn unquoted(name: &str) -> String {
+    let inner = name.trim().strip_prefix('`').and_then(|rest| rest.strip_suffix('`'));
+    inner.map_or_else(|| name.trim().to_owned(), |inner| inner.replace("``", "`"))
+}
+
+/// A target for another node, whose clock and zone may differ.
 pub(super) fn as_argument(until: &Until) -> String {
     match until {
         Until::Time(time) => format!("@{time}"),
@@ -77,29 +74,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_table_name_may_have_dots_and_backticks() {
+        for (text, expected) in [("shop.a.b", ["shop", "a.b"]), ("`a.b`.`c``d`", ["a.b", "c`d"])] {
+            let found = table(text).unwrap();
+            assert_eq!([found.schema, found.name], expected);
+        }
+        assert!(table("orders").is_err());
+    }
+
+    #[test]
     fn times_and_gtids_are_told_apart() {
         let uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
-        for text in [
-            "2027-03-01T13:02:00Z",
-            " 2027-03-01 14:02 +01:00",
-            "1 Mar 2027 2:02pm CET",
-            "@1803906120",
-        ] {
-            assert_eq!(until(text).unwrap(), Until::Time(1_803_906_120), "{text}");
-        }
         assert!(matches!(until("2027-03-01").unwrap(), Until::Time(_)));
-        assert!(matches!(until("10 minutes ago").unwrap(), Until::Time(time) if time < clock::unix_seconds() - 590));
         for text in ["0-1-5", &format!("{uuid}:7"), "LATEST", "@5"] {
             assert_eq!(as_argument(&until(text).unwrap()), text.to_lowercase());
         }
-        for text in [
-            "",
-            "03/01/2027 14:02",
-            "2027-02-30",
-            "soon",
-            "0-1-5,1-1-2",
-            &format!("{uuid}:1-7"),
-        ] {
+        for text in ["", "0-1-5,1-1-2", &format!("{uuid}:1-7")] {
             assert!(until(text).is_err(), "{text}");
         }
         assert_eq!(

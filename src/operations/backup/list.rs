@@ -3,14 +3,15 @@
 use super::location::Location;
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::mysql::backup::plan::Until;
 use crate::mysql::backup::search::{self, Name};
 use crate::output::{self, Ticker};
 use crate::sys::clock;
 
 const DEFAULT_SECONDS: i64 = 24 * 3600;
 
-pub(super) fn run(location: &Location<'_>, table: &str, since: Option<i64>, until: Option<i64>) -> Result<Health> {
-    let archives = location.archives()?;
+pub(super) fn run(location: &Location<'_>, table: &str, since: Option<i64>, until: Option<&Until>) -> Result<Health> {
+    let (archives, shortfall) = location.archives()?;
     let ends = archives
         .iter()
         .filter_map(|archive| Some((archive, archive.segments.last()?.until)));
@@ -20,6 +21,14 @@ pub(super) fn run(location: &Location<'_>, table: &str, since: Option<i64>, unti
             location.directory.display()
         )));
     };
+    let until = match until {
+        Some(Until::Time(time)) => Some(*time),
+        Some(Until::Gtid(gtid)) => {
+            let time = search::time_of(&archive.segments, gtid)?;
+            Some(1 + time.ok_or_else(|| Error::State(format!("{gtid} is not in the archive")))?)
+        }
+        Some(Until::Latest) | None => None,
+    };
     let first = archive.segments.first().map_or(end, |first| first.since);
     let since = since.unwrap_or(until.unwrap_or(end) - DEFAULT_SECONDS);
     let ticker = Ticker::start();
@@ -28,7 +37,12 @@ pub(super) fn run(location: &Location<'_>, table: &str, since: Option<i64>, unti
         ticker.describe(text)
     })?;
     let (from, to) = (clock::exact(since.max(first)), clock::exact(end.min(period.end)));
-    let changes = found.changes();
+    let mut changes = found.changes();
+    if let Some(context) = location.context.as_ref().filter(|_| location.is_live) {
+        // The server may be stopped, or its logs encrypted. The list is complete without the texts.
+        let _ = search::add_statements(&context.resource, &Name::parse(table), &mut changes);
+    }
+    shortfall.inspect(|text| output::say_wrapped("", text));
     output::say_wrapped(
         "",
         &format!(
@@ -36,12 +50,6 @@ pub(super) fn run(location: &Location<'_>, table: &str, since: Option<i64>, unti
             found.total
         ),
     );
-    if found.compressed > 0 {
-        output::say(&format!(
-            "{} compressed transactions were not searched.",
-            found.compressed
-        ));
-    }
     if changes.is_empty() {
         output::say("Check the name (SCHEMA.TABLE), or look further back with --since TIME.");
         return Ok(Health::Degraded);
@@ -55,5 +63,6 @@ pub(super) fn run(location: &Location<'_>, table: &str, since: Option<i64>, unti
     }
     output::say("\nTo get the data as it was just before one of them:");
     output::say(&format!("    baton restore --until GTID{}", location.typed()));
+    output::say("Add --table SCHEMA.TABLE to put that table in place of the live one.");
     Ok(Health::Fine)
 }

@@ -4,22 +4,25 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
-use crate::context::{ClusterContext, PATIENT};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
-use crate::mysql::backup::archive::Archive;
+use crate::mysql::backup::archive::{self, Archive};
 use crate::mysql::backup::scratch::Scratch;
-use crate::mysql::backup::{BackupReport, shared};
+use crate::mysql::backup::{BackupReport, Position, archiver, directory, shared};
 use crate::output;
 use crate::remote;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
+use crate::sys::files::Lock;
 
-/// How long the archive may take to receive the last commits.
+/// How long the archive may make no progress toward the last commits.
 const CATCH_UP: Duration = Duration::from_secs(15);
+/// A copy of a running archive may read a segment this long before its description.
+const COPY_SKEW_SECONDS: i64 = 60;
 const STEP: Duration = Duration::from_millis(200);
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 #[group(skip)]
 pub(crate) struct Options {
     /// A backup directory or a copy of one; needs no cluster [default: the cluster's, on the node that has the backup]
@@ -28,14 +31,21 @@ pub(crate) struct Options {
     /// A new or empty directory for the scratch server [default: beside the backups]
     #[arg(long, value_name = "DIRECTORY", value_parser = |path: &str| std::path::absolute(path))]
     into: Option<PathBuf>,
+    /// Start from this backup, as `baton backup` names it [default: the newest that fits]
+    #[arg(long, value_name = "NAME", value_parser = super::input::backup)]
+    pub(super) backup: Option<i64>,
+    /// An option for the scratch server, such as innodb_buffer_pool_size=16G; repeatable
+    #[arg(long, value_name = "NAME=VALUE")]
+    server_option: Vec<String>,
 }
 
 pub(super) struct Location<'a> {
-    options: &'a Options,
+    pub(super) options: &'a Options,
     pub(super) context: Option<ClusterContext>,
     pub(super) directory: PathBuf,
     /// The cluster is archiving to this directory.
-    is_live: bool,
+    pub(super) is_live: bool,
+    _retention: Lock,
 }
 
 impl<'a> Location<'a> {
@@ -58,57 +68,62 @@ impl<'a> Location<'a> {
             .and_then(|it| shared::settings(&it.configuration, &it.resource.id).ok()?);
         Ok(Location {
             is_live: settings.is_some_and(|settings| settings.directory == directory),
+            _retention: archive::suspend_retention()?,
             options,
             context,
             directory,
         })
     }
 
-    /// The archives of all nodes that this one can see, once they have what committed before this call.
-    pub(super) fn archives(&self) -> Result<Vec<Archive>> {
+    /// The archives of all nodes that this one can see, once they have what committed before this call. If they lack some of
+    /// that, a sentence says how much.
+    pub(super) fn archives(&self) -> Result<(Vec<Archive>, Option<String>)> {
         let own = self.context.as_ref().map(|it| self.directory.join(&it.resource.id));
         let roots = Archive::roots_in(&own.filter(|path| path.is_dir()).unwrap_or(self.directory.clone()))?;
-        let (now, deadline) = (clock::unix_seconds(), Deadline::after(CATCH_UP));
-        let is_archiving = self.is_live && self.context.as_ref().is_some_and(|it| it.last_primary().is_some());
+        let load = || roots.iter().map(|root| Archive::load(root)).collect::<Result<Vec<_>>>();
+        let (now, mut archives) = (clock::unix_seconds(), load()?);
+        let Some(context) = self.context.as_ref().filter(|_| self.is_live && !roots.is_empty()) else {
+            let shortfall = shortfall_of_copy(&archives);
+            return Ok((archives, shortfall));
+        };
+        let goal = context
+            .last_primary()
+            .and_then(|node| archiver::position_of(&context.resource, &node).ok());
+        let mut deadline = Deadline::after(CATCH_UP);
         loop {
-            let archives = roots
-                .iter()
-                .map(|root| Archive::load(root))
-                .collect::<Result<Vec<_>>>()?;
-            let until = archives
-                .iter()
-                .filter_map(|it| it.segments.last())
-                .map(|last| last.until)
-                .max();
-            if !is_archiving || until.is_none_or(|until| until > now) || deadline.expired() {
-                return Ok(archives);
+            let (until, end) = end_of(&archives);
+            let ends = format!("The archive ends at {}", clock::exact(until));
+            let shortfall = match goal.as_ref().map(|goal| goal.count_beyond(&end)) {
+                None => format!("{ends}. No primary answers, so later commits may be missing."),
+                Some(0) if until > now || deadline.expired() => return Ok((archives, None)),
+                Some(count) => format!("{ends}, and the primary is {count} transactions ahead: see baton backup."),
+            };
+            if goal.is_none() || deadline.expired() {
+                return Ok((archives, Some(shortfall)));
             }
             deadline.pause(STEP);
+            archives = load()?;
+            if end_of(&archives).1 != end && goal.as_ref().is_some_and(|goal| !end.reaches(goal)) {
+                deadline = Deadline::after(CATCH_UP);
+            }
         }
+    }
+
+    pub(super) fn node(&self) -> String {
+        self.context
+            .as_ref()
+            .map_or_else(clock::host_name, |it| it.own_name.clone())
     }
 
     pub(super) fn scratch(&self, name: &str) -> Result<Scratch> {
         let standalone = Resource::default();
         let resource = self.context.as_ref().map_or(&standalone, |it| &it.resource);
-        let node = self
-            .context
-            .as_ref()
-            .map_or_else(clock::host_name, |it| it.own_name.clone());
-        let default = self.directory.join(format!("{name}-{node}"));
-        Scratch::at(resource, self.options.into.as_deref().unwrap_or(&default))
-    }
-
-    /// The command that runs `client` on the primary. The cluster is asked again, because a restore can take hours.
-    pub(super) fn on_primary(&self, client: &str) -> String {
-        let Some(context) = &self.context else {
-            return client.to_owned();
-        };
-        let now = ClusterContext::find(Some(&context.resource.id), PATIENT);
-        match now.ok().and_then(|now| now.last_primary()) {
-            Some(primary) if primary == context.own_name => client.to_owned(),
-            Some(primary) => format!("ssh {primary} {client}"),
-            None => format!("ssh PRIMARY {client}"),
+        let default = directory::workspace(&self.directory).join(format!("{name}-{}", self.node()));
+        let mut scratch = Scratch::at(resource, self.options.into.as_deref().unwrap_or(&default))?;
+        for option in &self.options.server_option {
+            scratch.overrides.push(format!("--{}", option.trim_start_matches('-')));
         }
+        Ok(scratch)
     }
 
     /// The other nodes' reports, unless the administrator has named a directory on this one.
@@ -125,10 +140,24 @@ impl<'a> Location<'a> {
         Ok(reports.into_iter().collect())
     }
 
-    /// Runs the command on the node that has the backup.
-    pub(super) fn continue_on(&self, node: &str, command: &[&str]) -> Result<Health> {
-        output::say(&format!("The backup is on {node}: continuing there."));
-        let mut arguments: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
+    pub(super) fn is_default(&self) -> bool {
+        self.options.into.is_none()
+    }
+
+    /// Runs the command on another node, with the same options.
+    pub(super) fn continue_on(&self, node: &str, mut arguments: Vec<String>) -> Result<Health> {
+        output::say(&format!("Continuing on {node}."));
+        arguments.extend(
+            self.options
+                .backup
+                .map(|it| format!("--backup={}", archive::name_of(it))),
+        );
+        arguments.extend(
+            self.options
+                .server_option
+                .iter()
+                .map(|it| format!("--server-option={it}")),
+        );
         arguments.push(format!("--from={}", self.directory.display()));
         arguments.extend(
             self.options
@@ -153,6 +182,32 @@ impl<'a> Location<'a> {
             .map(|(name, path)| format!(" --{name} {}", quoted(path)))
             .collect()
     }
+}
+
+/// The time and the position at which the longest archive ends.
+fn end_of(archives: &[Archive]) -> (i64, Position) {
+    let last = archives
+        .iter()
+        .filter_map(|it| it.segments.last())
+        .max_by_key(|it| it.until);
+    last.map(|it| (it.until, it.end.clone())).unwrap_or_default()
+}
+
+fn shortfall_of_copy(archives: &[Archive]) -> Option<String> {
+    let Some(described) = archives
+        .iter()
+        .filter_map(|it| it.described_end.as_ref())
+        .max_by_key(|it| it.until)
+    else {
+        return Some("This directory has no binary logs.".to_owned());
+    };
+    let (until, end) = end_of(archives);
+    let missing = described.end.count_beyond(&end);
+    let is_skew = described.until - until <= COPY_SKEW_SECONDS && end != described.start;
+    (missing > 0 && !is_skew).then(|| {
+        let (until, expected) = (clock::exact(until), clock::exact(described.until));
+        format!("This copy of the archive ends at {until}, and lacks {missing} transactions up to {expected}.")
+    })
 }
 
 pub(super) fn quoted(path: &Path) -> String {

@@ -1,89 +1,345 @@
-//! `baton restore` and `baton backup verify`: both build a scratch server, and neither touches the live data.
+//! `baton restore`: builds a scratch server with the data of an earlier moment, and hands it to its [`Destination`].
 
+use super::destination::{self, Destination};
 use super::location::{self, Location, quoted};
-use super::{input, list};
+use super::source::{self, refuse};
+use super::{input, list, time};
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
-use crate::mysql::backup::archive::Archive;
+use crate::mysql::backup::archive::Backup;
 use crate::mysql::backup::plan::{self, Period, Until};
+use crate::mysql::backup::replay::{Failure, Goal, Replayed};
 use crate::mysql::backup::scratch::Scratch;
-use crate::mysql::backup::search;
-use crate::output::{self, Colour, Ticker};
+use crate::mysql::backup::{Position, search};
+use crate::output::{self, Colour, Consent, Ticker};
 use crate::sys::clock;
 
 #[derive(clap::Args)]
-#[command(group = clap::ArgGroup::new("task").args(["until", "list", "remove"]).required(true).multiple(true))]
+#[command(group = clap::ArgGroup::new("task").args(["until", "list", "remove", "continues"]).required(true).multiple(true))]
 pub(crate) struct Options {
     /// Stop just before this time ('14:02', '2027-03-01 14:02 UTC', '10 minutes ago') or this GTID, or at `latest`
     #[arg(long, value_name = "TIME|GTID")]
     until: Option<String>,
+    #[command(flatten)]
+    destination: destination::Options,
+    /// Leave out this transaction; repeatable
+    #[arg(long, value_name = "GTID", value_parser = input::gtid, requires = "until", conflicts_with = "list")]
+    skip: Vec<Position>,
+    /// Move the existing scratch server forward to --until, or just start it again
+    #[arg(long = "continue", conflicts_with_all = ["list", "backup"])]
+    continues: bool,
     /// Restore nothing, but list recent changes of this table with their GTIDs
     #[arg(long, value_name = "SCHEMA.TABLE")]
     list: Option<String>,
     /// Where the list begins [default: 24 hours before its end]
     #[arg(long, value_name = "TIME", requires = "list")]
     since: Option<String>,
-    /// Stop this node's scratch server, and delete its data
-    #[arg(long, conflicts_with_all = ["until", "list"])]
+    /// Stop the scratch server, and delete its data
+    #[arg(long, conflicts_with_all = ["until", "list", "continues"])]
     remove: bool,
     #[command(flatten)]
     location: location::Options,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+impl Options {
+    /// The command without the location's options.
+    fn arguments(&self, until: Option<&Until>) -> Vec<String> {
+        let mut arguments = vec!["restore".to_owned()];
+        arguments.extend(until.map(|until| format!("--until={}", input::as_argument(until))));
+        arguments.extend(self.skip.iter().map(|gtid| format!("--skip={gtid}")));
+        arguments.extend(self.destination.arguments());
+        for (is_set, flag) in [
+            (self.continues, "--continue"),
+            (self.remove, "--remove"),
+            (self.consent.yes, "--yes"),
+        ] {
+            arguments.extend(is_set.then(|| flag.to_owned()));
+        }
+        arguments
+    }
 }
 
 pub(crate) fn run(context: Result<ClusterContext>, options: &Options) -> Result<Health> {
-    let location = Location::find(context, &options.location)?;
-    match (&options.list, &options.until) {
-        (Some(table), until) => {
-            let time = |text: &Option<String>| text.as_deref().map(input::time).transpose();
-            list::run(&location, table, time(&options.since)?, time(until)?)
-        }
-        (None, Some(until)) => restore(&location, &input::until(until)?),
-        (None, None) => remove(&location.scratch("scratch")?),
+    let until = options.until.as_deref().map(input::until).transpose()?;
+    let location = &Location::find(context, &options.location)?;
+    if let Some(table) = &options.list {
+        let since = options.since.as_deref().map(time::parse).transpose()?;
+        return list::run(location, table, since, until.as_ref());
+    }
+    if options.remove {
+        return remove(location, options);
+    }
+    let destination = options.destination.get()?;
+    let scratch = location.scratch(destination.scratch_name())?;
+    let mut node = destination.other_node(location)?;
+    if options.continues && !scratch.exists() && matches!(destination, Destination::Scratch) {
+        node = node_with_scratch(location)?;
+    }
+    if let Some(node) = node {
+        return location.continue_on(&node, options.arguments(until.as_ref()));
+    }
+    if let Some(health) = destination.finish_interrupted(&scratch, options.consent.yes)? {
+        return Ok(health);
+    }
+    let restore = Restore {
+        location,
+        options,
+        destination,
+        scratch,
+    };
+    match &until {
+        Some(until) => restore.run(until),
+        None => restore.start_again(),
     }
 }
 
-fn restore(location: &Location<'_>, until: &Until) -> Result<Health> {
-    let scratch = location.scratch("scratch")?;
-    let archives = location.archives()?;
-    let periods = plan::periods(&archives);
-    let chosen = plan::choose(&periods, until).filter(|it| *until != Until::Latest || is_current(&archives, it));
-    if let Some(node) = better_node(location, chosen, until)? {
-        return location.continue_on(&node, &["restore", "--until", &input::as_argument(until)]);
+struct Restore<'a> {
+    location: &'a Location<'a>,
+    options: &'a Options,
+    destination: Destination,
+    scratch: Scratch,
+}
+
+impl Restore<'_> {
+    fn run(&self, until: &Until) -> Result<Health> {
+        let (location, options) = (self.location, self.options);
+        let (archives, shortfall) = Ticker::during(|| location.archives())?;
+        let existing = options.continues.then(|| self.existing()).transpose()?;
+        let periods = match &existing {
+            Some(state) => vec![plan::period(state, &archives)],
+            None => source::periods(location, &archives),
+        };
+        let chosen = source::choose(&archives, &periods, until);
+        if existing.is_none()
+            && matches!(self.destination, Destination::Scratch)
+            && let Some(node) = source::better_node(location, chosen, until)?
+        {
+            return location.continue_on(&node, options.arguments(Some(until)));
+        }
+        let Some(period) = chosen else {
+            return refuse(&source::unreachable(location, &archives, &periods, until));
+        };
+        let goal = self.goal(period, until)?;
+        if let Some(reason) = self.obstacle(period, &goal)? {
+            return refuse(&reason);
+        }
+        let warnings = warnings(period, shortfall.filter(|_| *until == Until::Latest));
+        announce(period, until)?;
+        warnings
+            .iter()
+            .for_each(|text| output::say_painted(Colour::Yellow, text));
+        if !self.destination.confirm(period.backup, options.consent.yes)? {
+            return Ok(Health::Degraded);
+        }
+        let health = self.carry_out(period, &goal, until)?;
+        warnings
+            .iter()
+            .for_each(|text| output::say_painted(Colour::Yellow, text));
+        Ok(if warnings.is_empty() {
+            health
+        } else {
+            health.max(Health::Degraded)
+        })
     }
-    let Some(period) = chosen else {
-        return refuse(&unreachable(location, &archives, &periods, until));
-    };
+
+    fn existing(&self) -> Result<Backup> {
+        let directory = self.scratch.directory.display();
+        let missing = || {
+            Error::State(format!(
+                "{directory} has no completed restore: run the command without --continue"
+            ))
+        };
+        self.scratch.state()?.ok_or_else(missing)
+    }
+
+    fn goal(&self, period: Period<'_>, until: &Until) -> Result<Goal> {
+        let stop_before = match until {
+            Until::Time(time) => search::first_since(period.segments, *time)?,
+            Until::Gtid(gtid) => Some(gtid.clone()),
+            Until::Latest => None,
+        };
+        Ok(Goal {
+            stop_before,
+            skip: self.options.skip.clone(),
+        })
+    }
+
+    fn obstacle(&self, period: Period<'_>, goal: &Goal) -> Result<Option<String>> {
+        if self.scratch.is_complete() && !self.options.continues {
+            return Ok(Some(format!(
+                "{} has an earlier restore. Use --continue or --into, or run on {}: baton restore --remove{}.",
+                self.scratch.directory.display(),
+                self.location.node(),
+                self.location.typed()
+            )));
+        }
+        for gtid in goal.stop_before.iter().chain(&goal.skip) {
+            if period.backup.position.reaches(gtid) {
+                return Ok(Some(format!(
+                    "The data to start from has {gtid} already: choose an older backup with --backup."
+                )));
+            }
+            if search::time_of(period.segments, gtid)?.is_none() {
+                return Ok(Some(format!(
+                    "{gtid} is not in the archive. To find a GTID: baton restore --list TABLE."
+                )));
+            }
+        }
+        Ok(None)
+    }
+
+    fn carry_out(&self, period: Period<'_>, goal: &Goal, until: &Until) -> Result<Health> {
+        let (scratch, ticker) = (&self.scratch, Ticker::start());
+        let tell = &|text| ticker.describe(text);
+        let _lock = if self.options.continues {
+            scratch.lock()?
+        } else {
+            scratch.claim()?
+        };
+        let built = match self.options.continues {
+            true => scratch.replay(period, goal, tell),
+            false => build(self.location, scratch, period, goal, tell),
+        };
+        if built.is_err() && scratch.state()?.is_none() {
+            scratch.clear()?;
+        }
+        let (replayed, state) = (built?, self.existing()?);
+        print_replayed(&replayed);
+        if let Some(failure) = &replayed.failure {
+            self.serve(&state)?;
+            self.print_ways_on(failure, until, &state);
+            return Ok(Health::Critical);
+        }
+        if let Destination::Scratch = self.destination {
+            self.serve(&state)?;
+            output::say("To bring a table back to the primary, run this restore with --table SCHEMA.TABLE.");
+            return Ok(Health::Fine);
+        }
+        let delivered = self.destination.deliver(scratch, &state, tell);
+        scratch.clear()?;
+        delivered
+    }
+
+    fn start_again(&self) -> Result<Health> {
+        let (backup, _lock) = (&self.existing()?, self.scratch.lock()?);
+        Ticker::during(|| {
+            self.scratch
+                .replay(Period { backup, segments: &[] }, &Goal::default(), &|_| {})
+        })?;
+        self.serve(backup).map(|()| Health::Fine)
+    }
+
+    fn serve(&self, state: &Backup) -> Result<()> {
+        self.scratch.serve(state)?;
+        let (node, file) = (self.location.node(), quoted(&self.scratch.client_file()));
+        output::say_painted(
+            Colour::Green,
+            &format!("The scratch server is running on {node}. The live data is unchanged."),
+        );
+        output::say(&format!(
+            "\nOn {node}, to look at it:\n    {} --defaults-file={file}",
+            state.client()
+        ));
+        output::say(&format!(
+            "When you are done:\n    baton restore --remove{}",
+            self.location.typed()
+        ));
+        Ok(())
+    }
+
+    fn print_ways_on(&self, failure: &Failure, until: &Until, state: &Backup) {
+        let mut arguments = vec![format!("--until={}", input::as_argument(until))];
+        let later = self.options.skip.iter().filter(|gtid| !state.position.reaches(gtid));
+        arguments.extend(later.map(|gtid| format!("--skip={gtid}")));
+        arguments.extend(self.options.destination.arguments());
+        let arguments = shlex::try_join(arguments.iter().flat_map(|it| it.splitn(2, '='))).unwrap_or_default();
+        let command = format!("    baton restore --continue {arguments}{}", self.location.typed());
+        output::say("");
+        output::say_painted(Colour::Red, &format!("The restore is incomplete: {failure}"));
+        output::say(&format!(
+            "To go on after fixing the cause, in the data or with --server-option:\n{command}"
+        ));
+        output::say(&format!(
+            "To go on without that transaction:\n{command} --skip {}",
+            failure.transaction.gtid
+        ));
+    }
+}
+
+/// Fills a claimed scratch directory.
+pub(super) fn build(
+    location: &Location<'_>,
+    scratch: &Scratch,
+    period: Period<'_>,
+    goal: &Goal,
+    tell: &dyn Fn(String),
+) -> Result<Replayed> {
+    let mut backup = scratch.unpack(period.backup, tell)?;
+    if let Some(gtid) = goal
+        .stop_before
+        .iter()
+        .chain(&goal.skip)
+        .find(|gtid| backup.position.reaches(gtid))
+    {
+        return Err(Error::State(format!(
+            "the backup turns out to have {gtid}: choose an older one with --backup"
+        )));
+    }
+    if location.is_live {
+        scratch.add_live_options(&mut backup)?;
+    }
+    scratch.replay(
+        Period {
+            backup: &backup,
+            ..period
+        },
+        goal,
+        tell,
+    )
+}
+
+fn announce(period: Period<'_>, until: &Until) -> Result<()> {
     let point = match until {
         Until::Time(time) => clock::exact(*time),
         Until::Latest => clock::exact(period.until()),
-        Until::Gtid(gtid) => match search::time_of(period.segments, gtid)? {
-            Some(time) => format!("{gtid} ({})", clock::exact(time)),
-            None => {
-                return refuse(&format!(
-                    "{gtid} is not in the archive. To find a GTID: baton restore --list TABLE."
-                ));
-            }
-        },
+        Until::Gtid(gtid) => format!(
+            "{gtid} ({})",
+            clock::exact(search::time_of(period.segments, gtid)?.unwrap_or_default())
+        ),
     };
-    if scratch.is_complete() {
-        let (directory, options) = (scratch.directory.display(), location.typed());
-        let node = clock::host_name();
-        return refuse(&format!(
-            "{directory} has an earlier restore. Use --into, or run on {node}: baton restore --remove{options}."
-        ));
-    }
     let backup = clock::exact(period.backup.finished);
     output::say_wrapped(
         "",
         &format!("Restoring to just before {point}, from the backup of {backup}."),
     );
-    let ticker = Ticker::start();
-    let replayed = scratch.restore(period, until, &|text| ticker.describe(text))?;
-    drop(ticker);
+    Ok(())
+}
+
+/// Why the result may not be what was asked for.
+fn warnings(period: Period<'_>, shortfall: Option<String>) -> Vec<String> {
+    let (
+        Backup {
+            node, differing_tables, ..
+        },
+        mut warnings,
+    ) = (period.backup, Vec::from_iter(shortfall));
+    if !differing_tables.is_empty() {
+        let tables = Vec::from_iter(differing_tables.iter().cloned()).join(", ");
+        warnings.push(format!(
+            "This backup is from {node}, where baton verify has found other rows than on the primary in: {tables}."
+        ));
+    }
+    warnings
+}
+
+fn print_replayed(replayed: &Replayed) {
     let last = replayed
         .last
-        .map(|(gtid, time)| format!(", the last at {} ({gtid})", clock::exact(time)));
+        .as_ref()
+        .map(|it| format!(", the last at {} ({})", clock::exact(it.time), it.gtid));
     output::say_wrapped(
         "",
         &format!(
@@ -92,169 +348,40 @@ fn restore(location: &Location<'_>, until: &Until) -> Result<Health> {
             last.unwrap_or_default()
         ),
     );
-    print_next_steps(location, &scratch, period);
-    Ok(Health::Fine)
-}
-
-/// Another node that may reach the target, if this one does not.
-fn better_node(location: &Location<'_>, own: Option<Period<'_>>, until: &Until) -> Result<Option<String>> {
-    let mut others = location.others()?;
-    others.retain(|(_, report)| match (own, until) {
-        (None, _) => report.oldest_backup.is_some(),
-        (Some(own), Until::Latest) => report.restorable.is_some() && report.archived_until > Some(own.until()),
-        (Some(_), Until::Time(_) | Until::Gtid(_)) => false,
-    });
-    let target = if let Until::Time(time) = until { *time } else { i64::MAX };
-    let best = others.into_iter().min_by_key(|(_, report)| {
-        let has_no_gap = report.restorable.is_some_and(|it| it.oldest <= target);
-        (!has_no_gap, report.oldest_backup)
-    });
-    Ok(best.map(|(node, _)| node))
-}
-
-/// Whether no archived transaction comes after this period.
-fn is_current(archives: &[Archive], period: &Period<'_>) -> bool {
-    let mut chains = archives
-        .iter()
-        .filter_map(|archive| plan::chains(&archive.segments).next_back()?.first());
-    !chains.any(|first| first.since > period.until())
-}
-
-fn refuse(reason: &str) -> Result<Health> {
-    output::say_wrapped("", &format!("{reason} Nothing was restored."));
-    Ok(Health::Degraded)
-}
-
-/// Why no backup reaches this point.
-fn unreachable(location: &Location<'_>, archives: &[Archive], periods: &[Period<'_>], until: &Until) -> String {
-    let (Some(first), Some(last)) = (periods.first(), periods.iter().max_by_key(|it| it.until())) else {
-        return format!("There is no backup in {} on this node.", location.directory.display());
-    };
-    let (target, is_before): (String, &dyn Fn(&Period<'_>) -> bool) = match until {
-        Until::Time(time) => (clock::exact(*time), &move |period| period.backup.finished <= *time),
-        Until::Gtid(gtid) => (gtid.to_string(), &move |period| !period.backup.position.reaches(gtid)),
-        Until::Latest => ("the end of the archive".to_owned(), &|_| true),
-    };
-    let Some(before) = periods.iter().filter(|it| is_before(it)).max_by_key(|it| it.until()) else {
-        return format!(
-            "{target} is before the oldest backup, of {}.",
-            clock::exact(first.backup.finished)
-        );
-    };
-    let (end, position) = (
-        before.until(),
-        before.segments.last().map_or(&before.backup.position, |it| &it.end),
-    );
-    let chains = archives.iter().flat_map(|archive| plan::chains(&archive.segments));
-    let later = chains
-        .filter_map(<[_]>::first)
-        .filter(|it| it.since >= end && it.start != *position);
-    match later.min_by_key(|it| it.since) {
-        Some(next) => {
-            let resumes = periods
-                .iter()
-                .find(|it| it.backup.finished > end)
-                .map(|it| it.backup.finished);
-            let resumes = resumes.map(|time| format!(", and again from the backup of {}", clock::exact(time)));
-            format!(
-                "Cannot reach {target}: the binary logs have a gap from {} (after {position}) to {} (after {}). A restore is \
-                 possible up to its beginning{}.",
-                clock::exact(end),
-                clock::exact(next.since),
-                next.start,
-                resumes.unwrap_or_default()
-            )
-        }
-        None => format!(
-            "{target} is not in the archive, which ends at {}. For everything up to there: --until latest.",
-            clock::exact(last.until())
-        ),
-    }
-}
-
-fn print_next_steps(location: &Location<'_>, scratch: &Scratch, period: Period<'_>) {
-    let client = period.backup.client();
-    let login = format!("--defaults-file={}", quoted(&scratch.client_file()));
-    let node = location
-        .context
-        .as_ref()
-        .map_or_else(clock::host_name, |it| it.own_name.clone());
-    let (dump, load) = (period.backup.dump_command(&login), location.on_primary(client));
-    output::say_painted(
-        Colour::Green,
-        &format!("The scratch server is running on {node}. The live data is unchanged."),
-    );
-    output::say(&format!("\nOn {node}, to look at it:\n    {client} {login}"));
-    output::say("To copy a table to the primary, REPLACING the live table and any later changes in it:");
-    output::say(&format!("    {dump} | {load} SCHEMA"));
-    output::say("To make it a new cluster, stop it:");
-    output::say(&format!("    {client} {login} -e 'DROP USER CURRENT_USER; SHUTDOWN'"));
-    let data = quoted(&scratch.data());
-    output::say_wrapped(
-        "  ",
-        &format!(
-            "and move {data} to the data directory of a new server, on which you run baton setup (see docs/backup.md)."
-        ),
-    );
-    output::say(&format!(
-        "When you are done, on {node}:\n    baton restore --remove{}",
-        location.typed()
-    ));
-}
-
-fn remove(scratch: &Scratch) -> Result<Health> {
-    let directory = scratch.directory.display();
-    if !scratch.exists() {
+    for (schema, table) in &replayed.omitted_tables {
         output::say_wrapped(
             "",
-            &format!("This node has no scratch server in {directory}. Run this on the node of the restore."),
+            &format!("The changes of {schema}.{table} were left out: its rows are in memory, or on another server."),
         );
-        return Ok(Health::Degraded);
     }
-    Ticker::during(|| scratch.remove())?;
-    output::say(&format!("Deleted the scratch server in {directory}."));
-    Ok(Health::Fine)
 }
 
-pub(super) fn verify(context: Result<ClusterContext>, options: &location::Options) -> Result<Health> {
-    let location = Location::find(context, options)?;
-    let archives = location.archives()?;
-    let periods = plan::periods(&archives);
-    let elsewhere = location
-        .others()?
-        .into_iter()
-        .filter_map(|(node, it)| Some((it.restorable?.newest, node)));
-    if let Some((time, node)) = elsewhere.max()
-        && periods.last().is_none_or(|own| own.backup.finished < time)
-    {
-        return location.continue_on(&node, &["backup", "verify"]);
-    }
-    let Some(period) = periods.last().copied().filter(|it| is_current(&archives, it)) else {
-        return refuse(&unreachable(&location, &archives, &periods, &Until::Latest));
-    };
-    output::say(&format!(
-        "Verifying the backup of {}.",
-        clock::exact(period.backup.finished)
-    ));
-    let ticker = Ticker::start();
-    let failure = match location.scratch("verify")?.check(period, &|text| ticker.describe(text)) {
-        Ok((replayed, checked)) if checked.errors.is_empty() => {
-            let (tables, count, until) = (checked.tables, replayed.transactions, clock::exact(period.until()));
-            let text = format!(
-                "The backup is good: {count} transactions were replayed up to {until}, and {tables} tables passed CHECK TABLE."
-            );
-            output::say_painted(Colour::Green, &text);
-            let own = archives
-                .iter()
-                .find(|archive| period.backup.directory.starts_with(&archive.root));
-            // A copy of the directory may be read-only.
-            let _ = own.map(|archive| archive.note_verified(clock::unix_seconds()));
-            return Ok(Health::Fine);
+fn node_with_scratch(location: &Location<'_>) -> Result<Option<String>> {
+    let mut others = location.others()?.into_iter();
+    Ok(others
+        .find(|(_, report)| report.has_scratch && location.is_default())
+        .map(|(node, _)| node))
+}
+
+fn remove(location: &Location<'_>, options: &Options) -> Result<Health> {
+    let mut has_removed = false;
+    for name in destination::SCRATCH_NAMES {
+        let scratch = location.scratch(name)?;
+        if scratch.exists() {
+            Ticker::during(|| scratch.remove())?;
+            output::say(&format!(
+                "Deleted the scratch server in {}.",
+                scratch.directory.display()
+            ));
+            has_removed = true;
         }
-        Ok((_, checked)) => Error::State(checked.errors.join("; ")),
-        Err(error) => error,
-    };
-    output::say_painted(Colour::Red, &format!("The verification failed: {failure}"));
-    output::say("If the backup is damaged, take a new one:\n    baton backup now");
-    Ok(Health::Critical)
+    }
+    if has_removed {
+        return Ok(Health::Fine);
+    }
+    if let Some(node) = node_with_scratch(location)? {
+        return location.continue_on(&node, options.arguments(None));
+    }
+    output::say("No scratch server was found. Run this on the node of the restore, with its --into.");
+    Ok(Health::Degraded)
 }

@@ -1,28 +1,39 @@
-//! This node's part in the backups: it archives the binary logs, takes a backup when it is its turn, and reports both.
+//! This node's part in the backups: it archives the binary logs, starts the tasks that are due, and reports on all of them.
 
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::JoinHandle;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
-use super::schedule::{Schedule, Source};
-use crate::cluster::topology::Topology;
+use serde::{Deserialize, Serialize};
+
+use super::archiving::Archiving;
+use super::assignment::{assignment, is_healthy_replica, prepare_directory, source};
+use super::destination::SCRATCH_NAMES;
+use super::schedule::{self, Schedule};
+use super::task::{self, Task};
+use super::upkeep;
+use crate::cluster::store;
 use crate::context::ClusterContext;
 use crate::context_cache::ContextCache;
-use crate::error::{Error, Result};
-use crate::health::backups::{self, Reports};
-use crate::mysql::backup::archive::Archive;
+use crate::error::Result;
+use crate::health::backups::Reports;
+use crate::mysql::backup::archive::{Archive, Backup};
 use crate::mysql::backup::archiver::Assignment;
-use crate::mysql::backup::{BackupReport, BackupSettings, plan, shared, take};
-use crate::mysql::verify::record::Record;
-use crate::mysql::{score, state_directory, stored};
+use crate::mysql::backup::take::Partial;
+use crate::mysql::backup::{BackupReport, BackupSettings, MirrorRequest, directory, mirror, plan, shared};
+use crate::mysql::state_directory;
 use crate::output;
+use crate::sys::clock;
 use crate::sys::deadline::Deadline;
-use crate::sys::{clock, files};
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// An interruption of the archiving is reported after this time. Every failover causes a short one.
-const INTERRUPTION: Duration = Duration::from_secs(20);
+/// While an administrator may be waiting for a backup.
+const SHORT_INTERVAL: Duration = Duration::from_millis(700);
+const MIRROR_RETRY: Duration = Duration::from_secs(5 * 60);
+const VERIFY_RETRY: Duration = Duration::from_secs(3600);
+const SHIP_INTERVAL: Duration = Duration::from_secs(15 * 60);
+/// A report is a command-line argument, whose size is limited.
+const LISTED_BACKUPS: usize = 32;
 
 /// Returns when backups are turned off.
 pub(crate) fn run(resource: &str) {
@@ -45,21 +56,34 @@ pub(crate) fn run(resource: &str) {
             }
             Ok(true) | Err(_) => {}
         }
-        Deadline::after(INTERVAL).pause(INTERVAL);
+        let is_busy = service.backup.is_running() || service.mirror.is_running();
+        Deadline::after(INTERVAL).pause(if is_busy { SHORT_INTERVAL } else { INTERVAL });
     }
 }
 
 #[derive(Default)]
 struct Service {
-    /// What the archiver should be doing. It ends when this changes.
-    assignment: Arc<Mutex<Option<Assignment>>>,
-    archiver: Option<JoinHandle<Result<()>>>,
-    /// Why it ended last, and when that begins to count.
-    archive_error: Option<(String, Deadline)>,
-    backup: Option<(Assignment, JoinHandle<Result<()>>)>,
-    backup_error: Option<String>,
+    archiving: Archiving,
+    backup: Task,
+    mirror: Task,
+    verification: Task,
+    shipping: Task,
+    /// The last request of each node that this one has answered.
+    answered: BTreeMap<String, MirrorRequest>,
     request: u64,
+    /// The time of this node's newest backup.
+    newest: Option<i64>,
     schedule: Schedule,
+    has_cleaned_up: bool,
+}
+
+/// The last run of the shipping command that succeeded.
+#[derive(Serialize, Deserialize)]
+struct Shipped {
+    /// [`BackupSettings::id`].
+    id: String,
+    command: String,
+    until: i64,
 }
 
 impl Service {
@@ -67,11 +91,16 @@ impl Service {
         let (id, node) = (&context.resource.id, &context.own_name);
         let mut reports = shared::reports(&context.tools, id)?;
         let published = reports.remove(node);
-        if std::mem::replace(&mut self.request, settings.request) != settings.request {
-            (self.schedule.last_start, self.backup_error, self.archive_error) = (None, None, None);
+        let is_new_request = std::mem::replace(&mut self.request, settings.request) != settings.request;
+        for (name, task) in self.tasks() {
+            task.collect(name);
+            if is_new_request {
+                (task.last_start, task.error) = (None, None);
+            }
         }
+        self.archiving.failure.take_if(|_| is_new_request);
         let report = self.work(context, settings, &mut reports).unwrap_or_else(|error| {
-            self.assign(None);
+            self.archiving.assign(None);
             BackupReport {
                 request: settings.request,
                 archive_error: Some(error.to_string()),
@@ -84,15 +113,25 @@ impl Service {
         shared::publish(&context.tools, id, node, Some(&report))
     }
 
-    fn stop(&mut self, context: &ClusterContext) -> Result<()> {
-        self.assign(None);
-        let threads = [self.archiver.take(), self.backup.take().map(|(_, thread)| thread)];
-        threads.into_iter().flatten().for_each(|thread| drop(thread.join()));
-        shared::publish(&context.tools, &context.resource.id, &context.own_name, None)
+    fn tasks(&mut self) -> [(&'static str, &mut Task); 4] {
+        [
+            ("backup", &mut self.backup),
+            ("copy of another node's backup", &mut self.mirror),
+            ("test restore", &mut self.verification),
+            ("shipping", &mut self.shipping),
+        ]
     }
 
-    fn assign(&self, assignment: Option<Assignment>) {
-        *self.assignment.lock().unwrap_or_else(PoisonError::into_inner) = assignment;
+    fn stop(&mut self, context: &ClusterContext) -> Result<()> {
+        while self.archiving.is_running() || self.tasks().iter().any(|(_, task)| task.is_running()) {
+            self.archiving.assign(None);
+            for (name, task) in self.tasks() {
+                task.cancel();
+                task.collect(name);
+            }
+            Deadline::after(INTERVAL).pause(SHORT_INTERVAL);
+        }
+        shared::publish(&context.tools, &context.resource.id, &context.own_name, None)
     }
 
     fn work(
@@ -103,159 +142,179 @@ impl Service {
     ) -> Result<BackupReport> {
         let root = prepare_directory(context, settings)?;
         let assignment = assignment(context, settings, &root)?;
-        self.keep_archiving(assignment.as_ref());
-        if let Some((_, thread)) = self.backup.take_if(|(_, thread)| thread.is_finished()) {
-            self.backup_error = error_of(thread);
-            eprintln!("backup: {}", self.backup_error.as_deref().unwrap_or("complete"));
+        self.archiving.assign(assignment.as_ref());
+        let mut archive = Archive::load(&root)?;
+        if !self.is_writing() {
+            upkeep::remove_expired(&archive, reports, context.observed_at, settings.keep_days)?;
         }
-        let archive = Archive::load(&root)?;
-        if self.backup.is_none() {
-            remove_expired(
-                &archive,
-                reports,
-                plan::horizon(context.observed_at, settings.keep_days),
-            )?;
+        upkeep::annotate(context, &mut archive, reports)?;
+        let newest = archive.backups.last().map(|backup| backup.finished);
+        if std::mem::replace(&mut self.newest, newest) != newest {
+            self.mirror.error = None;
+            (
+                self.mirror.last_start,
+                self.verification.last_start,
+                self.shipping.last_start,
+            ) = (None, None, None);
         }
+        self.ship(context, settings, &archive);
+        if let Some(assignment) = &assignment {
+            reports.insert(context.own_name.clone(), self.report(context, settings, &archive));
+            if !std::mem::replace(&mut self.has_cleaned_up, true) {
+                Partial::of(assignment).remove()?;
+                task::remove_leftovers(assignment, &settings.directory)?;
+            }
+            self.exchange_backups(assignment, reports);
+            self.back_up(context, settings, assignment, reports);
+            self.verify(context, settings, assignment, reports);
+        }
+        Ok(self.report(context, settings, &archive))
+    }
+
+    fn is_writing(&self) -> bool {
+        self.backup.is_running() || self.mirror.is_running()
+    }
+
+    fn report(&mut self, context: &ClusterContext, settings: &BackupSettings, archive: &Archive) -> BackupReport {
         let until = archive.segments.last().map(|last| last.until);
-        let is_archiving =
-            until.is_some_and(|until| context.observed_at - until < INTERRUPTION.as_secs().cast_signed());
-        self.archive_error.take_if(|_| is_archiving);
-        let source = if is_archiving && assignment.is_some() {
-            source(context)
-        } else {
-            Source::Unfit
-        };
-        let mut report = BackupReport {
+        let listed = &archive.backups[archive.backups.len().saturating_sub(LISTED_BACKUPS)..];
+        let has_scratch =
+            |name: &&str| directory::exists_in_workspace(&settings.directory, &format!("{name}-{}", context.own_name));
+        // An unreadable record claims no off-site copy.
+        let shipped = store::load_file::<Shipped>(&shipped_file(context)).ok().flatten();
+        let shipped = shipped.filter(|it| it.id == settings.id && settings.ship.as_ref() == Some(&it.command));
+        BackupReport {
             request: settings.request,
-            restorable: plan::restorable(&archive, &settings.id),
+            restorable: plan::restorable(archive, &settings.id),
             oldest_backup: archive.backups.first().map(|backup| backup.finished),
             archived_until: until.map(|until| until - until % 60),
             verified_at: archive.verified_at(),
-            is_available: self.schedule.is_available(source, clock::uptime()),
-            percent: self
-                .backup
-                .as_ref()
-                .map(|(assignment, _)| take::percent(assignment))
-                .transpose()?,
-            backup_error: self.backup_error.clone(),
-            archive_error: self
-                .archive_error
-                .clone()
-                .filter(|(_, grace)| grace.expired())
-                .map(|(error, _)| error),
-        };
-        reports.insert(context.own_name.clone(), report.clone());
-        if let Some(assignment) = assignment.filter(|_| self.is_my_turn(context, settings, reports)) {
-            let (job, request) = (assignment.clone(), settings.request);
-            self.backup = Some((assignment, std::thread::spawn(move || take::take(&job, request))));
-            self.schedule.last_start = Some(clock::uptime());
-            report.percent = Some(0);
+            is_available: until.is_some()
+                && self.backup.has_rested(schedule::MIN_INTERVAL)
+                && self.schedule.is_eligible(source(context), clock::uptime()),
+            percent: self.backup.is_running().then(|| self.backup.shared.get().percent),
+            backup_error: self.backup.error.clone(),
+            archive_error: self.archiving.error(until.map(|until| context.observed_at - until)),
+            backups: Some(listed.iter().map(Backup::entry).collect()),
+            archived_since: plan::chains(&archive.segments)
+                .next_back()
+                .and_then(<[_]>::first)
+                .map(|it| it.since),
+            has_scratch: SCRATCH_NAMES.iter().any(has_scratch),
+            is_verifying: self.verification.is_running(),
+            verify_error: self.verification.error.clone(),
+            is_mirroring: self.mirror.is_running(),
+            mirror_request: self.mirror.shared.get().request.clone(),
+            mirror_error: self.mirror.error.clone(),
+            shipped_until: shipped.map(|it| it.until),
+            ship_error: self.shipping.error.clone(),
         }
-        Ok(report)
     }
 
-    fn is_my_turn(&mut self, context: &ClusterContext, settings: &BackupSettings, reports: &Reports) -> bool {
+    fn back_up(
+        &mut self,
+        context: &ClusterContext,
+        settings: &BackupSettings,
+        assignment: &Assignment,
+        reports: &Reports,
+    ) {
         let scheduled = clock::last_daily(settings.minute_of_day, context.observed_at);
-        let is_due = backups::is_due(reports, scheduled, settings.request);
-        let has_replica = context.nodes().iter().any(|node| is_healthy_replica(context, node));
-        self.schedule.note_waiting(is_due && !has_replica, clock::uptime());
-        is_due && backups::next_node(reports) == Some(&context.own_name)
-    }
-
-    fn keep_archiving(&mut self, assignment: Option<&Assignment>) {
-        self.assign(assignment.cloned());
-        if let Some(error) = self.archiver.take_if(|thread| thread.is_finished()).and_then(error_of) {
-            let (last, grace) = self
-                .archive_error
-                .take()
-                .unwrap_or((String::new(), Deadline::after(INTERRUPTION)));
-            if error != last {
-                eprintln!("the archiving of binary logs is interrupted: {error}");
+        let need = schedule::need(reports, scheduled, settings.request, context.observed_at);
+        let mut online = context.nodes();
+        online.retain(|node| context.is_ready(node));
+        let is_able = |it: &BackupReport| it.backup_error.is_none() && (it.is_available || it.percent.is_some());
+        let has_replica = online
+            .iter()
+            .any(|node| is_healthy_replica(context, node) && reports.get(node).is_some_and(is_able));
+        self.schedule
+            .observe(need, has_replica, online.len() <= 1, clock::uptime());
+        if self
+            .schedule
+            .is_turn_of(&context.own_name, reports, &online, clock::uptime())
+            && !self.is_writing()
+        {
+            // Both would need room for an uncompressed copy.
+            if self.verification.is_running() {
+                return self.verification.cancel();
             }
-            self.archive_error = Some((error, grace));
-        }
-        if let (None, Some(assignment)) = (&self.archiver, assignment.cloned()) {
-            let wanted = Arc::clone(&self.assignment);
-            self.archiver = Some(std::thread::spawn(move || {
-                let is_same = |wanted: &Assignment| wanted.continues(&assignment);
-                assignment.archive(&|| wanted.lock().is_ok_and(|wanted| wanted.as_ref().is_some_and(is_same)))
-            }));
+            let assignment = assignment.clone();
+            self.backup.start(move |shared| task::back_up(&assignment, shared));
         }
     }
-}
 
-fn source(context: &ClusterContext) -> Source {
-    if is_healthy_replica(context, &context.own_name) {
-        Source::HealthyReplica
-    } else if context.is_primary(&context.own_name) {
-        Source::Primary
-    } else {
-        Source::Unfit
+    fn exchange_backups(&mut self, assignment: &Assignment, reports: &Reports) {
+        for (node, report) in reports {
+            if let Some(request) = report
+                .mirror_request
+                .clone()
+                .filter(|it| it.from == assignment.own_name)
+                && self.answered.insert(node.clone(), request.clone()).as_ref() != Some(&request)
+            {
+                let (own, node) = (assignment.clone(), node.clone());
+                // The recipient reports the result.
+                Task::default().start(move |_| {
+                    mirror::send(&own.resource, &own.root, &node, &request).inspect_err(|error| eprintln!("{error}"))
+                });
+            }
+        }
+        if let Some((from, backup)) = schedule::to_mirror(reports, &assignment.own_name)
+            && !self.is_writing()
+            && self.mirror.has_rested(MIRROR_RETRY)
+        {
+            let (assignment, from, backup) = (assignment.clone(), from.clone(), backup.clone());
+            self.mirror
+                .start(move |shared| task::mirror(&assignment, &from, &backup, shared));
+        }
+    }
+
+    fn verify(
+        &mut self,
+        context: &ClusterContext,
+        settings: &BackupSettings,
+        assignment: &Assignment,
+        reports: &Reports,
+    ) {
+        if assignment.primary == context.own_name || settings.verify_hours() == 0 {
+            self.verification.error = None;
+            self.verification.cancel();
+        } else if !schedule::is_verification_due(
+            reports,
+            &context.own_name,
+            settings.verify_hours(),
+            context.observed_at,
+        ) {
+            self.verification.error = None;
+        } else if !self.is_writing() && self.verification.has_rested(VERIFY_RETRY) {
+            let (assignment, directory) = (assignment.clone(), settings.directory.clone());
+            self.verification
+                .start(move |shared| task::verify(&assignment, &directory, shared));
+        }
+    }
+
+    fn ship(&mut self, context: &ClusterContext, settings: &BackupSettings, archive: &Archive) {
+        let Some(command) = settings.ship.clone() else {
+            return self.shipping.cancel();
+        };
+        if self.shipping.has_rested(SHIP_INTERVAL)
+            && let Some(until) = plan::periods(std::slice::from_ref(archive))
+                .iter()
+                .map(plan::Period::until)
+                .max()
+        {
+            let (root, file) = (archive.root.clone(), shipped_file(context));
+            let shipped = Shipped {
+                id: settings.id.clone(),
+                command,
+                until,
+            };
+            self.shipping.start(move |shared| {
+                task::ship(&shipped.command, &root, shared)?;
+                store::save_file(&file, &shipped)
+            });
+        }
     }
 }
 
-fn error_of(thread: JoinHandle<Result<()>>) -> Option<String> {
-    const LONGEST: usize = 600;
-    let error = thread.join().ok()?.err()?;
-    Some(output::printable(&error.to_string()).chars().take(LONGEST).collect())
-}
-
-/// Of two primaries, the one without the clients.
-pub(super) fn is_healthy_replica(context: &ClusterContext, node: &str) -> bool {
-    let is_healthy = match context.topology() {
-        Topology::DualPrimary => context.is_primary(node),
-        Topology::Standalone | Topology::SinglePrimary => context.score(node) >= Some(score::REPLICA_ASYNC.into()),
-    };
-    let compared = Record::read(&context.configuration, &context.resource.id);
-    let differs = compared.has_more || compared.differences.iter().any(|it| it.nodes.contains(node));
-    is_healthy && !differs && context.is_ready(node) && context.last_primary().is_some_and(|primary| primary != node)
-}
-
-/// None while no server is, or was last, the primary.
-fn assignment(context: &ClusterContext, settings: &BackupSettings, root: &Path) -> Result<Option<Assignment>> {
-    let epoch = stored::epoch(&context.configuration, &context.resource.id)?;
-    let primary = context
-        .last_primary()
-        .filter(|node| epoch.as_ref().is_none_or(|epoch| epoch.node == *node));
-    let mut replicas = context.nodes();
-    replicas.retain(|node| is_healthy_replica(context, node));
-    Ok(primary.map(|primary| Assignment {
-        resource: context.resource.clone(),
-        own_name: context.own_name.clone(),
-        root: root.to_owned(),
-        cluster_id: settings.id.clone(),
-        primary,
-        replicas,
-        epoch,
-    }))
-}
-
-/// Creates this node's directory once for each `baton backup setup`. If it vanishes later, a file system is not mounted.
-fn prepare_directory(context: &ClusterContext, settings: &BackupSettings) -> Result<PathBuf> {
-    let root = settings.directory.join(&context.resource.id).join(&context.own_name);
-    let note = state_directory(&context.resource.id).join("backup-revision");
-    let revision = format!("{} {}", settings.id, settings.revision);
-    if files::read(&note)?.as_deref() != Some(revision.as_bytes()) {
-        take::require_outside_data(&context.resource, &root)?;
-        Archive::create(&root)?;
-        files::private_directory(&state_directory(&context.resource.id))?;
-        files::replace(&note, revision.as_bytes())?;
-    }
-    if !Archive::exists(&root) {
-        return Err(Error::State(format!(
-            "{} is missing: mount its file system, or run baton backup setup again",
-            root.display()
-        )));
-    }
-    Ok(root)
-}
-
-fn remove_expired(archive: &Archive, others: &Reports, horizon: i64) -> Result<()> {
-    let current = others.values().filter(|report| report.archived_until >= Some(horizon));
-    let oldest: Vec<i64> = current.filter_map(|report| Some(report.restorable?.oldest)).collect();
-    let (backups, segments) = plan::expired(archive, &oldest, horizon);
-    take::remove_partial(&archive.root)?;
-    backups.iter().try_for_each(|backup| backup.remove())?;
-    segments.iter().try_for_each(|segment| segment.remove())?;
-    archive.remove_discarded(horizon)
+fn shipped_file(context: &ClusterContext) -> PathBuf {
+    state_directory(&context.resource.id).join("shipped.json")
 }

@@ -23,10 +23,10 @@ const SET_UP: Step = Baton(Primary, "backup setup /var/backups/baton");
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "dropped-table-restored",
-        story: "a backup, two crashes that leave uncommitted transactions and rebuilt nodes, a DROP TABLE, and three commands",
+        story: "a backup, two crashes that leave uncommitted transactions and rebuilt nodes, a DROP TABLE, and two commands",
         runs: &[
-            test(MYSQL_9, 2),
-            // In CI, restored-after-failback does the same on MariaDB with one crash.
+            // In CI, the production test restores after a crash on both servers.
+            release(MYSQL_9, 2),
             release(MARIADB, 2),
             release(MYSQL_8_4, 3),
             release(MYSQL_8_0, 2),
@@ -37,7 +37,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             CleanUp,
             LATE_FALLBACK,
             step!(Primary, "set_up_during_clean_up"),
-            Shell(Primary, both("! ls -d /var/backups/baton/db/*/backups/*")),
+            Shell(Primary, both("baton backup --json | grep 'taken_on.*{replica}'")),
             // Otherwise the schema change might wait behind other commits, and never reach the binary log.
             Pause,
             CRASH_AND_REJOIN[0],
@@ -65,7 +65,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Prints(
                 Successor,
                 "baton status",
-                &[both("min ago, on n"), both("Restorable:"), both("exit status 0")],
+                &[both("min ago, on n"), both("Archived:"), both("exit status 0")],
             )),
             step!(Successor, "stop_backups"),
         ],
@@ -89,7 +89,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Resume,
             Write(1),
             Pause,
-            step!(Primary, "drop_and_restore; copy_table_back"),
+            step!(Primary, "drop_and_restore"),
             Resume,
             step!(Primary, "stop_backups"),
         ],
@@ -108,7 +108,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Write(2),
             Pause,
             Baton(Successor, "verify"),
-            step!(Successor, "drop_and_restore; copy_table_back"),
+            step!(Successor, "drop_and_restore"),
             Resume,
             step!(Successor, "stop_backups"),
         ],
@@ -120,7 +120,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         bound: 5,
         script: &[
             CleanUp,
-            step!(Replica, "back_up_nightly"),
+            step!(Replica, "back_up_nightly {primary}"),
             step!(Primary, "stop_backups"),
         ],
     },

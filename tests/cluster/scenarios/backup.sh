@@ -29,6 +29,11 @@ refused() {
     tr -s ' \n' ' ' </tmp/refused | grep -F -- "$text" || { cat /tmp/refused >&2; return 1; }
 }
 
+# COMMAND: waits until it succeeds.
+eventually() {
+    timeout 90 sh -c "until $1; do sleep 0.5; done"
+}
+
 # After a cleanup, a parameter change makes Pacemaker promote the primary again, and show none meanwhile. The lock makes that last.
 change_parameter() {
     flock --no-fork /run/baton/db.role.lock sleep 45 >/dev/null 2>&1 &
@@ -44,29 +49,17 @@ drop_and_restore() {
     sql 'DROP TABLE app.writes'
 
     baton restore --list app.writes >/tmp/list
-    baton restore --until "$(grep -B1 'DROP TABLE' /tmp/list | tail -2 | awk 'NR == 1 { print $4 }')" >/tmp/restore
-    copy=$(grep 'SCHEMA TABLE' /tmp/restore | sed 's/SCHEMA/app/g; s/TABLE/writes/')
-}
-
-copy_table_back() {
-    on_scratch_node /tmp/restore "$copy"
+    baton restore --until "$(grep -B1 'DROP TABLE' /tmp/list | tail -2 | awk 'NR == 1 { print $4 }')" --table app.writes --yes
     test "$(sql "$rows")" = "$before"
-    test "$(ask_scratch /tmp/restore 'SHOW TABLES FROM app')" = writes
-    on_scratch_node /tmp/restore 'baton restore --remove'
 }
 
 restore_during_role_changes() {
     change_parameter
-    drop_and_restore
+    baton restore --until latest >/tmp/restore
     kill $lock || true
-    # As after a failover between the restore and this command.
-    replica=$(crm_node --partition | tr ' ' '\n' | grep -vx -m1 "$(crm_node --name)")
-    case $client in
-        mariadb) error='READ ONLY transaction' ;;
-        mysql) error=super-read-only ;;
-    esac
-    refused "$error" on_scratch_node /tmp/restore "${copy%|*} | ssh $replica $client app"
-    copy_table_back
+    test "$(ask_scratch /tmp/restore 'SHOW TABLES FROM app')" = writes
+    baton restore --remove
+    drop_and_restore
 }
 
 # On the primary: 20 MB in one statement, and a DELETE among other changes.
@@ -74,20 +67,26 @@ change_and_restore_by_time() {
     sql "CREATE DATABASE shop; USE shop; CREATE TABLE digits (d INT); INSERT INTO digits VALUES (0),(1),(2),(3),(4),(5),(6),(7),(8),(9);
         CREATE TABLE notes (id INT AUTO_INCREMENT PRIMARY KEY, note BLOB);
         INSERT INTO notes (note) SELECT REPEAT(0x00ff27, 700) FROM digits a, digits b, digits c, digits d;
-        CREATE USER later@localhost IDENTIFIED BY 'Added-after-the-backup-1'; DO SLEEP(1)"
+        CREATE USER later@localhost IDENTIFIED BY 'Added-after-the-backup-1'; CREATE TABLE timed (id INT PRIMARY KEY);
+        SET timestamp = UNIX_TIMESTAMP() + 86400; INSERT INTO timed VALUES (1); SET timestamp = DEFAULT;
+        INSERT INTO timed VALUES (2); DO SLEEP(1)"
     moment=$(TZ=Asia/Tokyo date '+%F %T %:z')
     sql 'DELETE FROM shop.notes WHERE id > 10'
     seq --format "UPDATE shop.notes SET note = '%g' WHERE id = 1;" 30 | "$client"
-    baton restore --list shop.notes | grep 'kB of rows) DELETE'
+    case $client in
+        mariadb) statement='DELETE FROM shop.notes' ;;
+        mysql) statement=DELETE ;;
+    esac
+    baton restore --list shop.notes | grep "kB of rows) $statement"
     baton restore --until "$moment" >/tmp/restore
     tr '\n' ' ' </tmp/restore | grep -F "just before $(date --date "$moment" '+%F %T %:z')"
     test "$(ask_scratch /tmp/restore 'SELECT SUM(note = REPEAT(0x00ff27, 700)) FROM shop.notes')" = 10000
+    test "$(ask_scratch /tmp/restore 'SELECT COUNT(*) FROM shop.timed')" = 2
     refused 'baton restore --remove' baton restore --until now
     on_scratch_node /tmp/restore 'baton restore --remove'
     refused 'before the oldest backup' baton restore --until '2 days ago'
     refused 'is not in the archive' baton restore --until tomorrow
     sql 'DROP DATABASE shop; DROP USER later@localhost'
-    baton backup verify | grep 'The backup is good'
 }
 
 # On the node with the backup.
@@ -125,6 +124,9 @@ survive_trouble() {
     file=$(grep --files-with-matches 'DATABASE second' /var/backups/copy/db/*/binlog/*.bin)
     printf damage | dd of="$file" bs=1 seek=400 conv=notrunc
     refused "$file is damaged at byte" baton backup verify --from /var/backups/copy
+    rm -r /var/backups/copy/db/*/backups/*/compressed/app
+    refused 'damaged or incomplete' baton backup verify --from /var/backups/copy
+    refused 'compressed/app/' baton restore --from /var/backups/copy --until latest
     rm "$file"
     refused 'the binary logs have a gap from' baton restore --from /var/backups/copy --until latest
     rm -r /var/backups/copy
@@ -143,6 +145,10 @@ back_up_nightly() {
     systemctl restart baton-maintenance
     timeout 120 sh -c "until ls $backups/*Z/backup.json | sed -n 2p | grep .; do sleep 1; done"
 
+    # The other node knows the backups by their true times.
+    ssh "$1" systemctl stop baton-maintenance
+    attrd_updater --node "$1" --name baton-db-backup --delete --private
+    primary=$1
     set -- "$backups"/*Z "$backups"/../binlog/*.json
     backdate since 4 "$3"
     backdate finished 3 "$1/backup.json"
@@ -151,7 +157,9 @@ back_up_nightly() {
     test -d "$1"
     backdate finished 2 "$2/backup.json"
     timeout 20 sh -c "while test -e $1; do sleep 0.5; done"
-    baton backup verify | grep 'The backup is good'
+    # The backup is now old enough for its first test restore.
+    eventually 'baton status | grep Restorable:'
+    ssh "$primary" systemctl start baton-maintenance
 }
 
 sql_on_primary() {
@@ -162,6 +170,7 @@ sql_on_primary() {
 survive_full_disk() {
     ssh "$1" 'mkdir /mnt/small && mount --types tmpfs --options size=8m,mode=755 tmpfs /mnt/small'
     refused 'too full' baton backup setup /mnt/small
+    grep "The backup on $(crm_node --name) is complete" /tmp/refused
     baton status --json | grep backup-failed
     ssh "$1" 'mount --options remount,size=1g /mnt/small'
     baton backup now
@@ -188,6 +197,7 @@ set_up_before_replica_is_healthy() {
     sleep 4
     ssh "$1" "$client --execute 'START REPLICA SQL_THREAD'"
     wait $command
+    baton backup --json | grep "taken_on.*$1"
 }
 
 stop_backups() {

@@ -39,6 +39,7 @@ mod rebuild;
 mod receiver;
 mod reload;
 mod restart;
+mod restore;
 mod restraint;
 mod status;
 mod timing;
@@ -111,8 +112,11 @@ impl Scenario {
             "pair-rebuild-of-2-gb" => false,
             // These give up commits on purpose, so their clients pause during all faults.
             "pair-boots-alone" | "pair-other-branch-has-newer-cib" | "pair-survivor-was-given-up" => false,
-            // Backups cannot archive the workload's large row.
-            name => backup::SCENARIOS.iter().all(|scenario| scenario.name != name),
+            // These have small disks, or take the last transaction for their own. restores.rs backs up the workload.
+            name => backup::SCENARIOS
+                .iter()
+                .chain(restore::SCENARIOS)
+                .all(|scenario| scenario.name != name),
         }
     }
 
@@ -163,6 +167,7 @@ const TOPICS: &[&[Scenario]] = &[
     healing::SCENARIOS,
     damage::SCENARIOS,
     receiver::SCENARIOS,
+    restore::SCENARIOS,
     restraint::SCENARIOS,
     preference::SCENARIOS,
     preference::WITH_NEWER_SERVER,

@@ -62,6 +62,12 @@ impl Contents {
         Ok(Contents(reader.found))
     }
 
+    pub fn without_account(mut self, user: &str) -> Contents {
+        self.0
+            .retain(|object, _| !object.contains(&format!(" of {}@", quote(user))));
+        self
+    }
+
     /// The error lists the objects that differ, with this server's value first.
     pub fn require_equal(&self, other: &Contents) -> Result<()> {
         let mut differences = Vec::new();
@@ -161,12 +167,16 @@ impl Reader {
     fn definition(&mut self, kind: &str, name: &str) -> Result<()> {
         let rows = self.query(&format!("SHOW CREATE {kind} {name}"))?;
         let definition = String::from_iter(rows.into_iter().map(text));
+        // MySQL adds a column's character set once a statement has named its collation, which implies it.
+        let mut words = Vec::from_iter(definition.split(' '));
+        while let Some(at) = words
+            .windows(4)
+            .position(|it| matches!(it, ["CHARACTER", "SET", _, "COLLATE"]))
+        {
+            words.drain(at..at + 3);
+        }
         // A rollback advances the counter on the primary only.
-        let words = Vec::from_iter(
-            definition
-                .split(' ')
-                .filter(|word| !word.starts_with("AUTO_INCREMENT=")),
-        );
+        words.retain(|word| !word.starts_with("AUTO_INCREMENT="));
         self.found.insert(format!("definition of {name}"), words.join(" "));
         Ok(())
     }

@@ -50,7 +50,7 @@ const COORDINATOR: &str = "SELECT PROCESSLIST_ID AS id FROM performance_schema.t
 const UNFINISHED: &str = "SELECT QUEUEING_TRANSACTION AS gtid FROM \
     performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''";
 /// The error of the worker that failed first. The others stop with 3030.
-const WORKER_ERROR: &str = "SELECT LAST_ERROR_NUMBER AS code, LAST_ERROR_MESSAGE AS text FROM \
+pub(crate) const WORKER_ERROR: &str = "SELECT LAST_ERROR_NUMBER AS code, LAST_ERROR_MESSAGE AS text FROM \
     performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 \
     ORDER BY LAST_ERROR_NUMBER = 3030 LIMIT 1";
 /// ER_STOP_REPLICA_SQL_THREAD_TIMEOUT: it stops once it can.

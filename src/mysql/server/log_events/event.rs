@@ -1,5 +1,7 @@
 //! The fields of one event.
 
+use std::io::Read;
+
 use super::{HEADER, MARIADB_GTID, MYSQL_ANONYMOUS_GTID, MYSQL_GTID, MYSQL_TAGGED_GTID, QUERY, tagged};
 use crate::mysql::gtid::Position;
 use crate::mysql::gtid::mariadb::{Gtid, GtidList};
@@ -8,7 +10,9 @@ use crate::mysql::state::Transaction;
 
 const TABLE_MAP: u8 = 19;
 const MYSQL_ROWS_QUERY: u8 = 29;
+const MYSQL_COMPRESSED_TRANSACTION: u8 = 40;
 const MARIADB_ANNOTATION: u8 = 160;
+const MARIADB_COMPRESSED_QUERY: u8 = 165;
 /// A row event's flags follow its table ID.
 pub(super) const ROW_FLAGS: usize = HEADER + 6;
 pub(super) const END_OF_STATEMENT: u8 = 1;
@@ -115,13 +119,22 @@ impl Event {
 
     /// A query event has 13 fixed bytes, session variables, the schema with a NUL, and the statement.
     pub(crate) fn statement(&self) -> Option<String> {
-        if self.kind() != QUERY {
+        if self.kind() != QUERY && self.kind() != MARIADB_COMPRESSED_QUERY {
             return None;
         }
         let [schema] = self.field(HEADER + 8)?;
         let variables = u16::from_le_bytes(self.field(HEADER + 11)?);
         let start = HEADER + 13 + usize::from(variables) + usize::from(schema) + 1;
-        Some(String::from_utf8_lossy(self.without_checksum().get(start..)?).into_owned())
+        let text = self.without_checksum().get(start..)?;
+        if self.kind() == QUERY {
+            return Some(String::from_utf8_lossy(text).into_owned());
+        }
+        // The first byte says how many bytes the uncompressed length takes.
+        let (compressed, mut plain) = (text.get(1 + usize::from(text.first()? & 7)..)?, Vec::new());
+        flate2::read::ZlibDecoder::new(compressed)
+            .read_to_end(&mut plain)
+            .ok()?;
+        Some(String::from_utf8_lossy(&plain).into_owned())
     }
 
     /// The default schema of a query event.
@@ -176,22 +189,52 @@ impl Event {
         checksum == crc(content)
     }
 
-    /// For a row event.
-    pub(crate) fn ends_statement(&self) -> bool {
-        self.field(ROW_FLAGS)
-            .is_some_and(|[flags]| flags & END_OF_STATEMENT != 0)
+    pub(crate) fn set_origin(&mut self, server_id: u32, time: u32) {
+        self.edit(|bytes| {
+            bytes[..4].copy_from_slice(&time.to_le_bytes());
+            bytes[5..9].copy_from_slice(&server_id.to_le_bytes());
+        });
     }
 
     /// Makes a row event the last one of its statement.
     pub(crate) fn end_statement(&mut self) {
-        let had_checksum = self.has_valid_checksum();
-        if let Some(flags) = self.bytes.get_mut(ROW_FLAGS) {
-            *flags |= END_OF_STATEMENT;
-        }
-        if had_checksum {
-            self.bytes.truncate(self.bytes.len() - 4);
+        self.edit(|bytes| {
+            if let Some(flags) = bytes.get_mut(ROW_FLAGS) {
+                *flags |= END_OF_STATEMENT;
+            }
+        });
+    }
+
+    /// Changes the schema of a table map event.
+    pub(crate) fn set_schema(&mut self, schema: &str) {
+        let at = HEADER + 8;
+        self.edit(|bytes| {
+            let old = at..=at + usize::from(bytes[at]);
+            bytes.splice(old, [schema.len() as u8].into_iter().chain(schema.bytes()));
+        });
+    }
+
+    /// Keeps the length and the checksum right.
+    fn edit(&mut self, change: impl FnOnce(&mut Vec<u8>)) {
+        let checksum_bytes = self.bytes.len() - self.without_checksum().len();
+        self.bytes.truncate(self.bytes.len() - checksum_bytes);
+        change(&mut self.bytes);
+        let length = (self.bytes.len() + checksum_bytes) as u32;
+        self.bytes[9..13].copy_from_slice(&length.to_le_bytes());
+        if checksum_bytes > 0 {
             self.bytes.extend(crc(&self.bytes));
         }
+    }
+
+    /// The events in a transaction that `binlog_transaction_compression` has compressed, without checksums.
+    pub(crate) fn payload(&self) -> Option<impl Read> {
+        const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+        if self.kind() != MYSQL_COMPRESSED_TRANSACTION {
+            return None;
+        }
+        let body = self.without_checksum().get(HEADER..)?;
+        let start = body.windows(ZSTD_MAGIC.len()).position(|it| it == ZSTD_MAGIC)?;
+        zstd::Decoder::with_buffer(&body[start..]).ok()
     }
 
     fn without_checksum(&self) -> &[u8] {

@@ -1,31 +1,31 @@
-//! A server on a copy of the data. It has no network, no replication and no events, and reads no option file.
+//! A server on a copy of the data. It has no network, no source and no events, and ignores the machine's option files.
 
-use std::os::unix::fs::lchown;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use sha2::{Digest, Sha256};
-
+use super::daemon;
 use crate::error::{Error, Result};
-use crate::mysql::backup::LONGEST;
-use crate::mysql::backup::archive::remove_tree;
 use crate::mysql::config::Config;
 use crate::mysql::config::credentials::Login;
+use crate::mysql::config::portable::Setting;
 use crate::mysql::connection::{Address, Connection, quote};
 use crate::mysql::dialect::Family;
-use crate::mysql::server::daemon;
 use crate::mysql::state::Liveness;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
+/// A statement may read a whole table.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Crash recovery or an upgrade of a large copy.
 const START: Duration = Duration::from_secs(3600);
 /// Until a new server works in its data directory.
 const LAUNCH: Duration = Duration::from_secs(20);
 const STEP: Duration = Duration::from_millis(100);
 const ERROR_LOG: &str = "scratch.err";
-const OPTIONS: [&str; 5] = [
+const SECRETS_FILE: &str = "keys.cnf";
+const OPTIONS: [&str; 6] = [
+    "--innodb-buffer-pool-load-at-startup=OFF",
     "--skip-networking",
     "--skip-log-bin",
     "--event-scheduler=OFF",
@@ -34,7 +34,9 @@ const OPTIONS: [&str; 5] = [
 ];
 /// Without symbolic links, a replayed `DATA DIRECTORY` clause cannot reach the live server's files. MySQL refuses such a clause.
 /// The password policy is off, because its default settings may reject passwords that the live server has accepted.
-const MARIADB: [&str; 6] = [
+const MARIADB: [&str; 7] = [
+    // Generating a certificate takes seconds.
+    "--skip-ssl",
     "--skip-slave-start",
     "--skip-symbolic-links",
     "--strict-password-validation=OFF",
@@ -49,60 +51,17 @@ const MYSQL: [&str; 4] = [
     "--enforce-gtid-consistency=ON",
 ];
 
-/// A directory that only the server's user can enter, with a path that is short enough for a socket.
-pub(crate) struct Runtime(PathBuf);
-
-impl Runtime {
-    pub(crate) fn of(directory: &Path) -> Runtime {
-        let hash = format!("{:x}", Sha256::digest(directory.as_os_str().as_encoded_bytes()));
-        Runtime(PathBuf::from(format!("/run/baton-scratch-{hash:.8}")))
-    }
-
-    pub(crate) fn create(config: &Config, directory: &Path) -> Result<Runtime> {
-        let runtime = Runtime::of(directory);
-        runtime.remove()?;
-        create_for(config, &runtime.0)?;
-        Ok(runtime)
-    }
-
-    pub(crate) fn socket(&self) -> PathBuf {
-        self.0.join("socket")
-    }
-
-    pub(crate) fn remove(&self) -> Result<()> {
-        remove_tree(&self.0)
-    }
-}
-
-/// Creates a private directory of the server's user, in one that belongs to root.
-pub(crate) fn create_for(config: &Config, directory: &Path) -> Result<()> {
-    let account = daemon::account(config)?;
-    files::private_directory(directory)?;
-    lchown(directory, Some(account.uid), Some(account.gid))
-        .map_err(|error| Error::file("cannot give away", directory, error))
-}
-
-pub(crate) fn require_access(config: &Config, directory: &Path) -> Result<()> {
-    let shown = directory.display().to_string();
-    let test = Command::new("test")
-        .args(["-x", &shown])
-        .under(&daemon::account(config)?);
-    if test.run(Deadline::after(START))?.status.success() {
-        return Ok(());
-    }
-    Err(Error::State(format!(
-        "user {} cannot reach {shown}: choose another directory, or run chmod o+x on each directory above it",
-        config.user
-    )))
-}
-
+#[derive(Clone, Copy)]
 pub(crate) struct Server<'a> {
     pub(crate) config: &'a Config,
     pub(crate) family: Family,
     pub(crate) data: &'a Path,
-    /// Those of the backup.
+    /// Those of the server that was copied.
     pub(crate) options: &'a [String],
-    pub(crate) runtime: &'a Runtime,
+    /// These override all others.
+    pub(crate) overrides: &'a [String],
+    /// A private directory of the server's user, with a path that is short enough for a socket.
+    pub(crate) runtime: &'a Path,
 }
 
 impl Server<'_> {
@@ -124,22 +83,13 @@ impl Server<'_> {
     ) -> Result<T> {
         let account = format!("{}@localhost", quote(&login.user));
         let password = quote(login.password.as_ref().map_or("", |it| it.reveal()));
-        let anybody = if self.family == Family::MariaDb {
-            "''@'%'"
-        } else {
-            "''@''"
-        };
         let statements = format!(
-            "DROP USER IF EXISTS {account};\nCREATE USER {account} IDENTIFIED BY {password};\n\
-             GRANT ALL ON *.* TO {account} WITH GRANT OPTION;\nGRANT PROXY ON {anybody} TO {account} WITH GRANT OPTION;\n"
+            "SET sql_log_bin = 0, sql_mode = '';\nDROP USER IF EXISTS {account};\nCREATE USER {account} IDENTIFIED BY {password};\n\
+             GRANT ALL ON *.* TO {account} WITH GRANT OPTION;\n"
         );
-        let file = self.runtime.0.join("init.sql");
-        let write = Command::new("tee")
-            .args([file.display().to_string()])
-            .under(&daemon::account(self.config)?);
-        write.output_with(statements.as_bytes(), Deadline::after(START))?;
+        let file = self.write("init.sql", &statements)?;
         self.run(&format!("--init-file={}", file.display()), login, |connection| {
-            files::remove(&file)?;
+            self.remove(&file)?;
             work(connection)
         })
     }
@@ -149,7 +99,7 @@ impl Server<'_> {
         let binary = daemon::binary(self.config)?.display().to_string();
         // The server would die of writing to a pipe that this process has closed.
         let detach = Command::new("sh").args(["-c", r#"exec setsid --fork "$@" >/dev/null 2>&1"#, "sh", &binary]);
-        let detach = detach.args(self.arguments()).under(&daemon::account(self.config)?);
+        let detach = detach.args(self.arguments()?).under(&daemon::account(self.config)?);
         detach.output(Deadline::after(START))?;
         let launch = Deadline::after(LAUNCH);
         let started = Deadline::after(START).poll("the scratch server", STEP, || {
@@ -163,47 +113,96 @@ impl Server<'_> {
 
     fn run<T>(&self, option: &str, login: &Login, work: impl FnOnce(&mut Connection) -> Result<T>) -> Result<T> {
         let binary = daemon::binary(self.config)?.display().to_string();
-        let command = Command::new(binary).args(self.arguments()).args([option]);
+        let command = Command::new(binary).args(self.arguments()?).args([option]);
         let mut running = command.under(&daemon::account(self.config)?).tied().start()?;
         let mut connection =
             Deadline::after(START).poll("the scratch server", STEP, || match running.has_exited() {
                 true => Err(self.failure()),
                 false => self.connect(login),
             })?;
-        let done = work(&mut connection)?;
+        // The session may be idle for as long as a replay takes.
+        connection.run("SET wait_timeout = 2000000")?;
+        let done = work(&mut connection).map_err(|error| match error {
+            Error::Connection { .. } => {
+                Error::State(format!("{error}. The scratch server's log: {}", self.logged_errors()))
+            }
+            other => other,
+        })?;
+        // The commits are on disk even if the shutdown fails.
+        connection.run("FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS")?;
         drop(connection);
         running.stop(Deadline::after(START));
+        self.remove(&self.data.join(ERROR_LOG))?;
         Ok(done)
     }
 
-    fn arguments(&self) -> Vec<String> {
+    /// The directory belongs to the server's user, so root must not write there.
+    fn write(&self, name: &str, text: &str) -> Result<PathBuf> {
+        let file = self.runtime.join(name);
+        let tee = Command::new("tee").args([file.display().to_string()]);
+        tee.under(&daemon::account(self.config)?)
+            .output_with(text.as_bytes(), Deadline::after(START))?;
+        Ok(file)
+    }
+
+    fn remove(&self, file: &Path) -> Result<()> {
+        let rm = Command::new("rm").args(["--force", "--", &file.display().to_string()]);
+        rm.under(&daemon::account(self.config)?)
+            .output(Deadline::after(START))
+            .map(drop)
+    }
+
+    /// The passwords of encryption keys are in no backup, and must stay off the command line.
+    fn defaults_argument(&self) -> Result<String> {
+        let mut secrets = Setting::parse_all(&daemon::configured_options(self.config, Deadline::after(START))?);
+        secrets.retain(Setting::unlocks_keys);
+        if secrets.is_empty() {
+            return Ok("--no-defaults".to_owned());
+        }
+        let lines = String::from_iter(secrets.iter().map(Setting::line));
+        let file = self.write(SECRETS_FILE, &format!("[mysqld]\n{lines}"))?;
+        Ok(format!("--defaults-file={}", file.display()))
+    }
+
+    fn arguments(&self) -> Result<Vec<String>> {
         let own: &[&str] = match self.family {
             Family::MariaDb => &MARIADB,
             Family::MySql => &MYSQL,
         };
-        let mut arguments = vec!["--no-defaults".to_owned()];
+        let mut arguments = vec![self.defaults_argument()?];
         arguments.extend_from_slice(self.options);
         arguments.extend(OPTIONS.iter().chain(own).map(|option| (*option).to_owned()));
+        // /tmp may be in memory.
+        arguments.push(format!("--tmpdir={}", self.data.display()));
+        arguments.extend_from_slice(self.overrides);
         arguments.extend([
             format!("--datadir={}", self.data.display()),
-            format!("--socket={}", self.runtime.socket().display()),
-            format!("--pid-file={}", self.runtime.0.join("pid").display()),
+            format!("--socket={}", socket(self.runtime).display()),
+            format!("--pid-file={}", self.runtime.join("pid").display()),
             format!("--log-error={}", self.data.join(ERROR_LOG).display()),
         ]);
-        arguments
+        Ok(arguments)
     }
 
     /// None while nobody answers.
     fn connect(&self, login: &Login) -> Result<Option<Connection>> {
-        match Connection::open(&Address::Socket(self.runtime.socket()), login, LONGEST) {
+        match Connection::open(&Address::Socket(socket(self.runtime)), login, QUERY_TIMEOUT) {
             Err(error @ Error::Sql { .. }) => Err(error),
-            other => Ok(other.ok()),
+            Err(_) => Ok(None),
+            Ok(connection) => self.remove(&self.runtime.join(SECRETS_FILE)).map(|()| Some(connection)),
         }
     }
 
     fn failure(&self) -> Error {
-        let log = files::tail(&self.data.join(ERROR_LOG), 8000).unwrap_or_default();
-        let errors: Vec<&str> = log.lines().filter(|line| line.contains("[ERROR]")).take(3).collect();
-        Error::State(format!("the scratch server did not start: {}", errors.join(" | ")))
+        Error::BadCopy(format!("the scratch server did not start: {}", self.logged_errors()))
     }
+
+    fn logged_errors(&self) -> String {
+        let log = files::tail(&self.data.join(ERROR_LOG), 16_000).unwrap_or_default();
+        Vec::from_iter(log.lines().filter(|line| line.contains("[ERROR]")).take(3)).join(" | ")
+    }
+}
+
+pub(crate) fn socket(runtime: &Path) -> PathBuf {
+    runtime.join("socket")
 }

@@ -1,0 +1,337 @@
+//! Reads the definitions of a server's tables and other objects.
+
+use std::collections::BTreeMap;
+
+use super::TableName;
+use super::foreign_key::ForeignKey;
+use crate::error::{Error, Result};
+use crate::mysql::connection::{Connection, Row, quote};
+use crate::mysql::dialect::table::identifier;
+use crate::sys::clock;
+
+/// The schemas for tables on their way have this prefix and a number. Number 0 has the journal.
+pub(super) const STAGING: &str = "baton_staging_";
+/// The prefix of a restored table while it gets its triggers.
+pub(super) const ARRIVING: &str = "baton_arriving";
+const KEPT_INFIX: &str = "_before_restore_";
+const SYSTEM_SCHEMAS: [&str; 5] = ["mysql", "sys", "information_schema", "performance_schema", "baton"];
+/// Writing to a table of these engines would change other tables.
+const WITHOUT_ROWS: [&str; 6] = ["MRG_MYISAM", "FEDERATED", "SPIDER", "CONNECT", "SPHINX", "OQGRAPH"];
+const OBJECTS: [&str; 4] = [
+    "TABLE_SCHEMA AS db, TABLE_NAME AS name, TABLE_TYPE AS kind, UPPER(ENGINE) AS engine, DATA_LENGTH + INDEX_LENGTH AS bytes \
+     FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? ORDER BY 2",
+    "TRIGGER_SCHEMA AS db, TRIGGER_NAME AS name, 'TRIGGER' AS kind, EVENT_OBJECT_TABLE AS owner \
+     FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? ORDER BY ACTION_ORDER",
+    "ROUTINE_SCHEMA AS db, ROUTINE_NAME AS name, ROUTINE_TYPE AS kind FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = ? ORDER BY 3",
+    "EVENT_SCHEMA AS db, EVENT_NAME AS name, 'EVENT' AS kind FROM information_schema.EVENTS WHERE EVENT_SCHEMA = ?",
+];
+
+/// What to bring back.
+pub(crate) enum Scope {
+    /// Tables come with their triggers.
+    Named {
+        tables: Vec<TableName>,
+        schemas: Vec<String>,
+    },
+    /// All schemas of applications.
+    Cluster,
+}
+
+impl Scope {
+    pub(super) fn has_whole(&self, schema: &str) -> bool {
+        match self {
+            Scope::Named { schemas, .. } => schemas.iter().any(|it| it == schema),
+            // MariaDB lists any directory, such as lost+found, with this prefix.
+            Scope::Cluster => !schema.contains(KEPT_INFIX) && !schema.starts_with("#mysql50#"),
+        }
+    }
+
+    fn tables(&self) -> &[TableName] {
+        match self {
+            Scope::Named { tables, .. } => tables,
+            Scope::Cluster => &[],
+        }
+    }
+
+    pub(super) fn require_in(&self, catalog: &Catalog) -> Result<()> {
+        let Scope::Named { tables, schemas } = self else {
+            return Ok(());
+        };
+        let table = tables
+            .iter()
+            .find(|table| catalog.definitions().all(|(name, _)| name != *table));
+        let schema = schemas.iter().find(|schema| !catalog.schemas.contains_key(*schema));
+        match table.map(ToString::to_string).or(schema.cloned()) {
+            Some(name) => Err(Error::State(format!(
+                "the applications' data of that moment has no {name}: check the case of its name, and --until"
+            ))),
+            None => Ok(()),
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Catalog {
+    pub(super) schemas: BTreeMap<String, Schema>,
+    pub(super) tables: Vec<Table>,
+    pub(super) objects: Vec<Object>,
+    /// Those of the whole server.
+    pub(super) foreign_keys: Vec<ForeignKey>,
+}
+
+#[derive(PartialEq, Eq)]
+pub(super) struct Schema {
+    /// What follows the name in `CREATE DATABASE`.
+    pub(super) options: String,
+}
+
+impl Schema {
+    pub(super) fn creation(&self, name: &str) -> String {
+        format!("CREATE DATABASE IF NOT EXISTS {} {}", identifier(name), self.options)
+    }
+}
+
+pub(super) struct Table {
+    pub(super) name: TableName,
+    pub(super) create: String,
+    pub(super) is_versioned: bool,
+    pub(super) bytes: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Sequence,
+    Routine,
+    Trigger,
+    /// Including a table that only shows the rows of others.
+    View,
+    Event,
+}
+
+/// Anything that statements alone recreate.
+pub(super) struct Object {
+    pub(super) kind: Kind,
+    /// As in `DROP PROCEDURE`.
+    pub(super) keyword: String,
+    pub(super) name: TableName,
+    /// The table of a trigger.
+    pub(super) owner: Option<String>,
+    /// Sets the variables that the object keeps from the session that creates it.
+    pub(super) session: String,
+    pub(super) create: String,
+    /// The statements for a sequence's value, or for the privileges that vanish with a routine.
+    pub(super) state: Vec<String>,
+}
+
+impl Catalog {
+    pub(super) fn read(connection: &mut Connection, scope: &Scope) -> Result<Catalog> {
+        // Definitions leave out the name of the default schema.
+        connection.run("USE mysql")?;
+        let mut catalog = Catalog {
+            foreign_keys: ForeignKey::read_all(connection)?,
+            ..Catalog::default()
+        };
+        for row in connection.rows("SHOW DATABASES")? {
+            let schema = row.text(&["Database"])?;
+            let is_wanted = scope.has_whole(schema) || scope.tables().iter().any(|table| table.schema == schema);
+            if is_wanted && !SYSTEM_SCHEMAS.contains(&schema) && !is_staging(schema) {
+                catalog.read_schema(connection, schema, scope)?;
+            }
+        }
+        Ok(catalog)
+    }
+
+    fn read_schema(&mut self, connection: &mut Connection, schema: &str, scope: &Scope) -> Result<()> {
+        let head = format!("CREATE DATABASE {}", identifier(schema));
+        let options = definition(&connection.row(&format!("SHOW {head}"))?)?.replacen(&head, "", 1);
+        self.schemas.insert(schema.to_owned(), Schema { options });
+        let is_whole = scope.has_whole(schema);
+        for query in if is_whole { &OBJECTS[..] } else { &OBJECTS[..2] } {
+            for row in connection.rows(&format!("SELECT {}", query.replace('?', &quote(schema))))? {
+                let table = name_in(schema, row.text(&["owner", "name"])?);
+                // The information schema may ignore case.
+                if row.text(&["db"])? == schema && (is_whole || scope.tables().contains(&table)) {
+                    self.add(connection, &row)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, connection: &mut Connection, listed: &Row) -> Result<()> {
+        let (name, keyword) = (
+            name_in(listed.text(&["db"])?, listed.text(&["name"])?),
+            listed.text(&["kind"])?,
+        );
+        let (kind, keyword) = match keyword {
+            _ if listed.get(&["engine"]).is_some_and(|it| WITHOUT_ROWS.contains(&it)) => (Kind::View, "TABLE"),
+            "BASE TABLE" | "SYSTEM VERSIONED" => {
+                self.tables.push(Table {
+                    create: definition(&show_create(connection, "TABLE", &name)?)?,
+                    is_versioned: keyword == "SYSTEM VERSIONED",
+                    bytes: listed.number(&["bytes"]).unwrap_or(0),
+                    name,
+                });
+                return Ok(());
+            }
+            "SEQUENCE" => (Kind::Sequence, keyword),
+            "TRIGGER" => (Kind::Trigger, keyword),
+            "VIEW" => (Kind::View, keyword),
+            "EVENT" => (Kind::Event, keyword),
+            _ => (Kind::Routine, keyword),
+        };
+        let shown = show_create(connection, keyword, &name)?;
+        let mut session = "SET foreign_key_checks = 0".to_owned();
+        for variable in ["sql_mode", "time_zone", "collation_connection"] {
+            session.extend(
+                shown
+                    .get(&[variable])
+                    .map(|value| format!(", {variable} = {}", quote(value))),
+            );
+        }
+        let create = definition(&shown)?;
+        self.objects.push(Object {
+            state: match kind {
+                Kind::Sequence => vec![sequence_value(connection, &name)?],
+                Kind::Routine => grants(connection, keyword, &name)?,
+                Kind::Trigger | Kind::View | Kind::Event => Vec::new(),
+            },
+            create: if kind == Kind::Event { disabled(&create) } else { create },
+            keyword: keyword.to_owned(),
+            owner: listed.get(&["owner"]).map(str::to_owned),
+            kind,
+            name,
+            session,
+        });
+        Ok(())
+    }
+
+    /// Renames the tables that have triggers, so that the server rewrites their definitions for the new names.
+    pub(super) fn move_triggers(
+        &mut self,
+        connection: &mut Connection,
+        new_name: fn(&Catalog, &TableName) -> TableName,
+    ) -> Result<()> {
+        for table in &self.tables {
+            let is_own =
+                |it: &Object| it.name.schema == table.name.schema && it.owner.as_ref() == Some(&table.name.name);
+            if self.objects.iter().any(is_own) {
+                connection.run(format!(
+                    "RENAME TABLE {} TO {}",
+                    quoted(&table.name),
+                    quoted(&new_name(self, &table.name))
+                ))?;
+            }
+        }
+        for trigger in self.objects.iter_mut().filter(|it| it.kind == Kind::Trigger) {
+            trigger.create = definition(&show_create(connection, "TRIGGER", &trigger.name)?)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn definitions(&self) -> impl Iterator<Item = (&TableName, &String)> {
+        let tables = self.tables.iter().map(|it| (&it.name, &it.create));
+        tables.chain(self.objects.iter().map(|it| (&it.name, &it.create)))
+    }
+
+    pub(super) fn index_of(&self, table: &TableName) -> Option<usize> {
+        self.tables.iter().position(|it| it.name == *table)
+    }
+
+    pub(super) fn staging_schema(&self, schema: &str) -> String {
+        format!(
+            "{STAGING}{}",
+            1 + self.schemas.keys().take_while(|it| *it != schema).count()
+        )
+    }
+
+    pub(super) fn staged(&self, table: &TableName) -> TableName {
+        name_in(&self.staging_schema(&table.schema), &table.name)
+    }
+}
+
+pub(super) fn is_staging(schema: &str) -> bool {
+    schema
+        .strip_prefix(STAGING)
+        .is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
+pub(super) fn kept_schema(schema: &str, time: i64) -> String {
+    let digits = clock::stamp_of(time).replace(|c: char| !c.is_ascii_digit(), "");
+    format!("{schema:.34}{KEPT_INFIX}{digits}")
+}
+
+pub(super) fn name_in(schema: &str, name: &str) -> TableName {
+    TableName {
+        schema: schema.to_owned(),
+        name: name.to_owned(),
+    }
+}
+
+pub(super) fn quoted(table: &TableName) -> String {
+    format!("{}.{}", identifier(&table.schema), identifier(&table.name))
+}
+
+/// A bad migration leaves views that the server cannot show, and a corrupt table must be replaceable too.
+fn show_create(connection: &mut Connection, keyword: &str, name: &TableName) -> Result<Row> {
+    match connection.row(&format!("SHOW CREATE {keyword} {}", quoted(name))) {
+        Err(Error::Sql { .. }) if keyword == "VIEW" => connection.row(&format!(
+            "SELECT CONCAT({}, VIEW_DEFINITION) AS `Create View` FROM information_schema.VIEWS WHERE TABLE_SCHEMA = {} AND TABLE_NAME = {}",
+            quote(&format!("CREATE SQL SECURITY INVOKER VIEW {} AS ", quoted(name))),
+            quote(&name.schema),
+            quote(&name.name)
+        )),
+        Err(Error::Sql { code, .. }) if keyword == "TABLE" => {
+            Ok(Row::of(&[("Create Table", Some(&format!("the definition is unreadable, with error {code}")))]))
+        }
+        shown => shown,
+    }
+}
+
+fn definition(shown: &Row) -> Result<String> {
+    let column = shown
+        .columns()
+        .map(|(name, _)| name)
+        .find(|name| name.starts_with("Create "));
+    Ok(shown.text(&[column.unwrap_or("SQL Original Statement")])?.to_owned())
+}
+
+fn disabled(event: &str) -> String {
+    let Some((head, rest)) = event.split_once(" PRESERVE ") else {
+        return event.to_owned();
+    };
+    let statuses = ["ENABLE", "DISABLE ON SLAVE", "DISABLE ON REPLICA", "DISABLE"];
+    match statuses.iter().find_map(|status| rest.strip_prefix(status)) {
+        Some(body) => format!("{head} PRESERVE DISABLE{body}"),
+        None => event.to_owned(),
+    }
+}
+
+fn sequence_value(connection: &mut Connection, name: &TableName) -> Result<String> {
+    let row = connection.row(&format!("SELECT * FROM {}", quoted(name)))?;
+    let values = Vec::from_iter(row.columns().map(|(_, value)| quote(value)));
+    Ok(format!("INSERT INTO {} VALUES ({})", quoted(name), values.join(", ")))
+}
+
+fn grants(connection: &mut Connection, keyword: &str, routine: &TableName) -> Result<Vec<String>> {
+    let [schema, name, kind] = [&routine.schema, &routine.name, keyword].map(quote);
+    let query = format!(
+        "SELECT * FROM mysql.procs_priv WHERE Db = {schema} AND Routine_name = {name} AND Routine_type = {kind} AND Proc_priv <> ''"
+    );
+    let mut grants = Vec::new();
+    for row in connection.rows(&query)? {
+        let mut account = quote(row.text(&["User"])?);
+        // MariaDB's roles have no host.
+        account.extend(
+            row.get(&["Host"])
+                .filter(|host| !host.is_empty())
+                .map(|host| format!("@{}", quote(host))),
+        );
+        let privileges = row.text(&["Proc_priv"])?.replace("Grant", "Grant Option");
+        grants.push(format!(
+            "GRANT {privileges} ON {keyword} {} TO {account}",
+            quoted(routine)
+        ));
+    }
+    Ok(grants)
+}

@@ -1,0 +1,114 @@
+//! Foreign keys, and the statements that move them. A renamed table takes along the keys that refer to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::TableName;
+use super::catalog::{name_in, quoted};
+use crate::error::Result;
+use crate::mysql::connection::{Connection, Row};
+use crate::mysql::dialect::table::identifier;
+
+pub(super) struct ForeignKey {
+    name: String,
+    pub(super) child: TableName,
+    pub(super) parent: TableName,
+    /// Quoted.
+    child_columns: Vec<String>,
+    parent_columns: Vec<String>,
+    actions: String,
+}
+
+impl ForeignKey {
+    /// A join would be slow on MariaDB, and would ignore the case of names.
+    pub(super) fn read_all(connection: &mut Connection) -> Result<Vec<ForeignKey>> {
+        let mut keys = BTreeMap::new();
+        for row in connection.rows("SELECT * FROM information_schema.REFERENTIAL_CONSTRAINTS")? {
+            let (child, name) = identity(&row)?;
+            let key = ForeignKey {
+                name,
+                child,
+                parent: name_in(
+                    row.text(&["UNIQUE_CONSTRAINT_SCHEMA"])?,
+                    row.text(&["REFERENCED_TABLE_NAME"])?,
+                ),
+                child_columns: Vec::new(),
+                parent_columns: Vec::new(),
+                actions: action("DELETE", row.text(&["DELETE_RULE"])?) + &action("UPDATE", row.text(&["UPDATE_RULE"])?),
+            };
+            keys.insert(identity(&row)?, key);
+        }
+        let columns = "SELECT * FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_COLUMN_NAME IS NOT NULL ORDER BY ORDINAL_POSITION";
+        for row in connection.rows(columns)? {
+            if let Some(key) = keys.get_mut(&identity(&row)?) {
+                key.child_columns.push(identifier(row.text(&["COLUMN_NAME"])?));
+                key.parent_columns
+                    .push(identifier(row.text(&["REFERENCED_COLUMN_NAME"])?));
+            }
+        }
+        Ok(keys.into_values().collect())
+    }
+
+    /// The arguments are the names that the tables have at that moment.
+    pub(super) fn creation(&self, child: &TableName, parent: &TableName) -> String {
+        format!(
+            "ALTER TABLE {} ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){}",
+            quoted(child),
+            identifier(&self.name),
+            self.child_columns.join(", "),
+            quoted(parent),
+            self.parent_columns.join(", "),
+            self.actions
+        )
+    }
+
+    pub(super) fn removal(&self, child: &TableName) -> String {
+        format!(
+            "ALTER TABLE {} DROP FOREIGN KEY {}",
+            quoted(child),
+            identifier(&self.name)
+        )
+    }
+
+    /// Counts the child's rows that have no parent.
+    pub(super) fn orphans_query(&self) -> String {
+        let pairs = self.child_columns.iter().zip(&self.parent_columns);
+        let matches = Vec::from_iter(pairs.map(|(own, other)| format!("child.{own} = parent.{other}"))).join(" AND ");
+        format!(
+            "SELECT COUNT(*) AS orphans FROM {} child WHERE {} IS NOT NULL AND NOT EXISTS (SELECT 1 FROM {} parent WHERE {matches})",
+            quoted(&self.child),
+            self.child_columns.join(" IS NOT NULL AND "),
+            quoted(&self.parent)
+        )
+    }
+}
+
+/// RESTRICT is MariaDB's default, and becomes NO ACTION there if it is spelled out.
+fn action(change: &str, rule: &str) -> String {
+    match rule {
+        "RESTRICT" => format!(" /*!80000 ON {change} RESTRICT */"),
+        _ => format!(" ON {change} {rule}"),
+    }
+}
+
+/// Runs a [`ForeignKey::creation`]. The server renames an index that it once made for the key, but queries may name that index.
+pub(super) fn add(connection: &mut Connection, child: &TableName, statement: &str) -> Result<()> {
+    let before = index_names(connection, child)?;
+    connection.run(statement)?;
+    let after = index_names(connection, child)?;
+    if let (Some(old), Some(new)) = (before.difference(&after).next(), after.difference(&before).next()) {
+        connection.run(format!("ALTER TABLE {} RENAME INDEX {new} TO {old}", quoted(child)))?;
+    }
+    Ok(())
+}
+
+fn index_names(connection: &mut Connection, table: &TableName) -> Result<BTreeSet<String>> {
+    let rows = connection.rows(&format!("SHOW INDEX FROM {}", quoted(table)))?;
+    rows.iter()
+        .map(|row| Ok(identifier(row.text(&["Key_name"])?)))
+        .collect()
+}
+
+fn identity(row: &Row) -> Result<(TableName, String)> {
+    let child = name_in(row.text(&["CONSTRAINT_SCHEMA"])?, row.text(&["TABLE_NAME"])?);
+    Ok((child, row.text(&["CONSTRAINT_NAME"])?.to_owned()))
+}

@@ -1,0 +1,153 @@
+//! Runs the steps of a swap from a replicated table, so that any later primary can finish an interrupted one.
+
+use serde::{Deserialize, Serialize};
+
+use super::catalog::{ARRIVING, STAGING, quoted};
+use super::{SESSION, TableName, foreign_key, require_writable};
+use crate::error::{During, Error, Result};
+use crate::mysql::connection::{Connection, Statement, quote};
+use crate::mysql::dialect::table::identifier;
+use crate::sys::signals::SignalGuard;
+
+/// ER_BAD_DB_ERROR and ER_NO_SUCH_TABLE.
+const MISSING: [u16; 2] = [1049, 1146];
+/// A full disk, a shutdown, a lock wait, a deadlock, a read-only server and a killed statement say nothing about the step.
+const TRANSIENT: [u16; 8] = [1021, 1114, 1053, 1205, 1213, 1290, 1317, 1927];
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Step {
+    /// The swap cannot go on without this. Other steps that the server refuses are only reported.
+    Rename(Vec<(TableName, TableName)>),
+    /// Statements that prepare the session, and then one that changes something.
+    Run(Vec<String>),
+    AddForeignKey(TableName, String),
+    DropIfEmpty(String),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Start {
+    Fresh,
+    /// The first step may have been done.
+    AfterInterruption,
+}
+
+impl Step {
+    pub(super) fn plain(statement: String) -> Step {
+        Step::Run(vec![statement])
+    }
+
+    fn run(&self, primary: &mut Connection) -> Result<()> {
+        match self {
+            Step::Rename(pairs) => {
+                let pairs = Vec::from_iter(
+                    pairs
+                        .iter()
+                        .map(|(from, to)| format!("{} TO {}", quoted(from), quoted(to))),
+                );
+                primary.run(Statement::shown_as(
+                    format!("RENAME TABLE {}", pairs.join(", ")),
+                    "RENAME TABLE",
+                ))
+            }
+            Step::Run(statements) => statements.iter().try_for_each(|it| primary.run(it.as_str())),
+            Step::AddForeignKey(child, statement) => foreign_key::add(primary, child, statement),
+            Step::DropIfEmpty(schema) => {
+                if primary
+                    .rows(&format!("SHOW TABLES FROM {}", identifier(schema)))?
+                    .is_empty()
+                {
+                    primary.run(format!("DROP DATABASE {}", identifier(schema)))?;
+                }
+                Ok(())
+            }
+        }
+    }
+
+    /// Of the two names in a rename, at least one is baton's own, so no application can mislead this check.
+    fn is_done(&self, primary: &mut Connection) -> Result<bool> {
+        let Step::Rename(pairs) = self else { return Ok(false) };
+        let Some((from, to)) = pairs.last() else {
+            return Ok(true);
+        };
+        if from.name.starts_with(ARRIVING) {
+            return Ok(!exists(primary, from)?);
+        }
+        exists(primary, to)
+    }
+}
+
+fn exists(primary: &mut Connection, table: &TableName) -> Result<bool> {
+    let (schema, name) = (quote(&table.schema), quote(&table.name));
+    let query =
+        format!("SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = {schema} AND TABLE_NAME = {name}");
+    Ok(!primary.rows(&query)?.is_empty())
+}
+
+pub(super) fn store(primary: &mut Connection, steps: &[Step]) -> Result<()> {
+    require_writable(primary)?;
+    primary.run(format!("CREATE DATABASE {STAGING}0 CHARACTER SET utf8mb4"))?;
+    primary.run(format!(
+        "CREATE TABLE {STAGING}0.steps (number INT PRIMARY KEY, step LONGTEXT) ENGINE = InnoDB"
+    ))?;
+    let mut rows = Vec::new();
+    for (number, step) in steps.iter().enumerate() {
+        let json = serde_json::to_string(step).map_err(|error| Error::os("encoding JSON", error))?;
+        rows.push(format!("({number}, {})", quote(&json)));
+    }
+    if rows.is_empty() {
+        return Ok(());
+    }
+    primary.run(Statement::shown_as(
+        format!("INSERT INTO {STAGING}0.steps VALUES {}", rows.join(", ")),
+        "storing the journal",
+    ))
+}
+
+/// The steps that are left, with their numbers.
+pub(super) fn load(primary: &mut Connection) -> Result<Vec<(u64, Step)>> {
+    let rows = match primary.rows(&format!("SELECT number, step FROM {STAGING}0.steps ORDER BY number")) {
+        Err(Error::Sql { code, .. }) if MISSING.contains(&code) => Vec::new(),
+        other => other?,
+    };
+    let mut steps = Vec::new();
+    for row in rows {
+        let step =
+            serde_json::from_str(row.text(&["step"])?).map_err(|error| Error::os("reading the journal", error))?;
+        steps.push((row.number(&["number"])?, step));
+    }
+    Ok(steps)
+}
+
+/// Returns the errors of the steps that the server has refused.
+pub(super) fn run(primary: &mut Connection, mut start: Start) -> Result<Vec<String>> {
+    const UNFINISHED: &str =
+        "the exchange of the tables is unfinished, and nothing is lost: run the command again. It stopped at";
+    let _signals = SignalGuard::new()?;
+    let mut problems = Vec::new();
+    for (number, step) in load(primary)? {
+        require_writable(primary).during(UNFINISHED)?;
+        let is_done = start == Start::AfterInterruption && step.is_done(primary)?;
+        let result = if is_done { Ok(()) } else { step.run(primary) };
+        primary.run(SESSION).during(UNFINISHED)?;
+        match (result, &step) {
+            (Ok(()), _) => {}
+            (Err(error), Step::Rename(_)) if number == 0 && !step.is_done(primary)? => {
+                require_writable(primary)?;
+                primary.run(format!("DELETE FROM {STAGING}0.steps"))?;
+                return Err(error).during("the live tables are unchanged, because they could not be renamed");
+            }
+            (Err(error @ Error::Sql { code, .. }), Step::Run(_) | Step::AddForeignKey(..) | Step::DropIfEmpty(_))
+                if !TRANSIENT.contains(&code) =>
+            {
+                problems.push(error.to_string());
+            }
+            (Err(error), _) => return Err(error).during(UNFINISHED),
+        }
+        primary
+            .run(format!("DELETE FROM {STAGING}0.steps WHERE number = {number}"))
+            .during(UNFINISHED)?;
+        start = Start::Fresh;
+    }
+    Ok(problems)
+}

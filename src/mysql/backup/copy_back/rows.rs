@@ -1,0 +1,144 @@
+//! Copies a table's rows as row events, which carry every value as it is stored. SQL text would round some, and retype JSON.
+//!
+//! The scratch server copies the table under its staged name, and the primary gets the events of that in `BINLOG` statements.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+use super::catalog::{Table, quoted};
+use super::{SESSION, TableName, require_writable};
+use crate::error::{Error, Result};
+use crate::mysql::backup::directory::require_room;
+use crate::mysql::backup::events::Events;
+use crate::mysql::connection::{Connection, Statement, quote};
+use crate::mysql::dialect::Family;
+use crate::mysql::dialect::logs::Place;
+use crate::mysql::dialect::table::identifier;
+use crate::mysql::server::temporary::Server;
+use crate::sys::clock;
+
+/// Each event becomes a transaction, which must be small enough not to delay the applications' commits.
+pub(super) fn server_options() -> Vec<String> {
+    let options = [
+        "--log-bin=scratch-binlog",
+        "--server-id=1",
+        "--binlog-format=ROW",
+        "--binlog-row-event-max-size=524288",
+        "--sync-binlog=0",
+    ];
+    options.map(str::to_owned).to_vec()
+}
+
+/// XA transactions that had not committed at the restored moment would keep their rows locked.
+pub(super) fn roll_back_prepared(source: &mut Connection, family: Family) -> Result<()> {
+    let query = match family {
+        Family::MariaDb => "XA RECOVER FORMAT = 'SQL'",
+        Family::MySql => "XA RECOVER CONVERT XID",
+    };
+    for row in source.rows(query)? {
+        let mut xid = row.text(&["data"])?.to_owned();
+        let digits = 2 * row.number(&["gtrid_length"])? as usize;
+        if let Some((global, branch)) = xid.strip_prefix("0x").and_then(|hex| hex.split_at_checked(digits)) {
+            xid = format!("X'{global}', X'{branch}', {}", row.number(&["formatID"])?);
+        }
+        source.run(format!("XA ROLLBACK {xid}"))?;
+    }
+    Ok(())
+}
+
+/// Both servers have an empty table `staged`. Returns the number of rows, once they are known to be equal.
+pub(super) fn copy(
+    server: Server<'_>,
+    source: &mut Connection,
+    primary: &mut Connection,
+    table: &Table,
+    staged: &TableName,
+    progress: &dyn Fn(&str),
+) -> Result<u64> {
+    let columns = stored_columns(source, table)?;
+    let history = if table.is_versioned { "FOR SYSTEM_TIME ALL" } else { "" };
+    let select = |name: &TableName| format!("SELECT {columns} FROM {} {history}", quoted(name));
+    progress("reading");
+    // For the copy, the binary log, and its cache.
+    require_room(server.data, 3 * table.bytes)?;
+    source.run("FLUSH BINARY LOGS")?;
+    let log = Place::of_next_write(source)?.file;
+    source.run(format!(
+        "PURGE BINARY LOGS TO {}",
+        quote(&log.file_name().unwrap_or_default().to_string_lossy())
+    ))?;
+    source.run(format!(
+        "INSERT INTO {} ({columns}) {}",
+        quoted(staged),
+        select(&table.name)
+    ))?;
+    source.run(format!("DROP TABLE {}", quoted(staged)))?;
+    load(server, Events::open_file(&log)?, primary, progress)?;
+    progress("comparing");
+    let (expected, found) = (digest(source, &select(&table.name))?, digest(primary, &select(staged))?);
+    if expected != found {
+        return Err(Error::State(format!(
+            "its {} rows differ from the {} rows of the copy",
+            expected.0, found.0
+        )));
+    }
+    primary.run(format!("ANALYZE TABLE {}", quoted(staged)))?;
+    Ok(found.0)
+}
+
+fn load(server: Server<'_>, mut events: Events, primary: &mut Connection, progress: &dyn Fn(&str)) -> Result<()> {
+    let statement = |bytes: &[u8]| Statement::shown_as(format!("BINLOG '{}'", STANDARD.encode(bytes)), "loading rows");
+    let logs = Place::of_next_write(primary)?.file;
+    let server_id = primary.row("SELECT @@server_id AS id")?.number(&["id"])? as u32;
+    primary.run(statement(events.description.bytes()))?;
+    if server.family == Family::MySql {
+        // After a format description, the session expects to be told each GTID.
+        primary.run("SET gtid_next = AUTOMATIC")?;
+    }
+    let mut table_maps = Vec::new();
+    while let Some(mut event) = events.next()? {
+        event.set_origin(server_id, clock::unix_seconds() as u32);
+        if event.table_name().is_some() {
+            table_maps.extend_from_slice(event.bytes());
+        } else if event.row_change().is_some() {
+            require_room(&server.config.datadir, 0)?;
+            require_room(logs.parent().unwrap_or(&logs), 0)?;
+            require_writable(primary)?;
+            event.end_statement();
+            primary.run("BEGIN")?;
+            primary.run(statement(&[&table_maps, event.bytes()].concat()))?;
+            primary.run("COMMIT")?;
+            progress(&format!("{} MB loaded", events.offset / 1_000_000));
+        }
+    }
+    // The events have set the session's clock.
+    primary.run("SET timestamp = DEFAULT")
+}
+
+fn digest(connection: &mut Connection, select: &str) -> Result<(u64, u64)> {
+    connection.run("SET character_set_results = binary, time_zone = '+00:00'")?;
+    let digest = connection.digest(select)?;
+    connection.run(SESSION)?;
+    Ok(digest)
+}
+
+/// All but the generated columns, including invisible ones and the period of a versioned row.
+fn stored_columns(source: &mut Connection, table: &Table) -> Result<String> {
+    let query = format!(
+        "SELECT COLUMN_NAME, GENERATION_EXPRESSION FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = {} AND TABLE_NAME = {}",
+        quote(&table.name.schema),
+        quote(&table.name.name)
+    );
+    let (mut columns, mut has_period) = (Vec::new(), false);
+    for row in source.rows(&query)? {
+        let expression = row.get(&["GENERATION_EXPRESSION"]).unwrap_or_default();
+        has_period |= expression == "ROW START";
+        if ["", "ROW START", "ROW END"].contains(&expression) {
+            columns.push(identifier(row.text(&["COLUMN_NAME"])?));
+        }
+    }
+    if table.is_versioned && !has_period {
+        columns.push("row_start, row_end".to_owned());
+    }
+    Ok(columns.join(", "))
+}

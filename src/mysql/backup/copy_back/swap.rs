@@ -1,0 +1,201 @@
+//! The statements that put staged tables in place of the live ones. No I/O.
+//!
+//! Triggers and foreign keys cannot move with a rename, so the tables are absent while those are changed. Clients get an error
+//! in that moment, and never write to a table that lacks its triggers.
+
+use std::collections::BTreeMap;
+
+use super::TableName;
+use super::catalog::{ARRIVING, Catalog, Kind, Object, Scope, name_in, quoted};
+use super::foreign_key::ForeignKey;
+use super::journal::Step;
+use crate::mysql::dialect::table::identifier;
+
+/// Without it, a `GRANT` on MariaDB would bring back a dropped account, without a password.
+const NO_NEW_ACCOUNTS: &str = "SET sql_mode = '' /*M! , sql_mode = 'NO_AUTO_CREATE_USER' */";
+
+pub(super) struct Swap<'a> {
+    pub(super) live: &'a Catalog,
+    pub(super) restored: &'a Catalog,
+    /// For each live schema, the one that keeps its tables.
+    pub(super) kept: &'a BTreeMap<String, String>,
+    pub(super) scope: &'a Scope,
+}
+
+/// The name of a restored table while it gets its triggers. Any other table has its own.
+pub(super) fn arriving(restored: &Catalog, table: &TableName) -> TableName {
+    numbered(restored, table, ARRIVING)
+}
+
+fn numbered(catalog: &Catalog, table: &TableName, prefix: &str) -> TableName {
+    match catalog.index_of(table) {
+        Some(index) => name_in(&table.schema, &format!("{prefix}_{index}")),
+        None => table.clone(),
+    }
+}
+
+impl Swap<'_> {
+    pub(super) fn steps(&self) -> Vec<Step> {
+        let mut steps = self.removal();
+        steps.extend(self.creation());
+        for schema in self
+            .live
+            .schemas
+            .keys()
+            .filter(|it| !self.restored.schemas.contains_key(*it))
+        {
+            steps.push(Step::DropIfEmpty(schema.clone()));
+        }
+        steps
+    }
+
+    fn removal(&self) -> Vec<Step> {
+        let leaving = |table: &TableName| numbered(self.live, table, "baton_leaving");
+        let kept = |table: &TableName| name_in(&self.kept[&table.schema], &table.name);
+        let drop = |object: &Object| {
+            let statement = format!("DROP {} IF EXISTS {}", object.keyword, quoted(&object.name));
+            Step::Run(vec![object.session.clone(), statement])
+        };
+        let mut steps = Vec::from_iter(rename(self.live, TableName::clone, leaving));
+        steps.extend(changed(self.live, self.restored, Kind::Trigger).map(drop));
+        steps.extend(rename(self.live, leaving, kept));
+        for key in &self.live.foreign_keys {
+            if self.live.index_of(&key.child).is_some() {
+                steps.push(Step::plain(key.removal(&kept(&key.child))));
+            } else if self.is_incoming(key) {
+                steps.push(Step::plain(key.removal(&key.child)));
+            }
+        }
+        for kind in [Kind::Event, Kind::View, Kind::Routine, Kind::Sequence] {
+            // A kept table may need a sequence that the restored ones do not.
+            let stays = |it: &Object| kind == Kind::Sequence && counterpart(self.restored, it).is_none();
+            steps.extend(
+                changed(self.live, self.restored, kind)
+                    .filter(|it| !stays(it))
+                    .map(drop),
+            );
+        }
+        steps
+    }
+
+    fn creation(&self) -> Vec<Step> {
+        let (restored, mut steps) = (self.restored, Vec::new());
+        let arriving = |table: &TableName| arriving(restored, table);
+        for (name, schema) in &restored.schemas {
+            match self.live.schemas.get(name) {
+                None => steps.push(Step::plain(schema.creation(name))),
+                Some(live) if live != schema && self.scope.has_whole(name) => {
+                    steps.push(Step::plain(format!(
+                        "ALTER DATABASE {} {}",
+                        identifier(name),
+                        schema.options
+                    )));
+                }
+                Some(_) => {}
+            }
+        }
+        let create = |object| self.create(object);
+        steps.extend(
+            self.to_create(Kind::Sequence)
+                .chain(self.to_create(Kind::Routine))
+                .flat_map(create),
+        );
+        steps.extend(rename(restored, |table| restored.staged(table), arriving));
+        steps.extend(self.to_create(Kind::Trigger).flat_map(create));
+        for key in self.keys_to_create() {
+            let statement = key.creation(&arriving(&key.child), &arriving(&key.parent));
+            steps.push(Step::AddForeignKey(arriving(&key.child), statement));
+        }
+        steps.extend(rename(restored, arriving, TableName::clone));
+        let views = in_order_of_use(self.to_create(Kind::View).collect());
+        steps.extend(views.into_iter().chain(self.to_create(Kind::Event)).flat_map(create));
+        steps
+    }
+
+    fn create(&self, object: &Object) -> Vec<Step> {
+        let select_schema = format!("USE {}", identifier(&object.name.schema));
+        let mut steps = vec![Step::Run(vec![
+            select_schema,
+            object.session.clone(),
+            object.create.clone(),
+        ])];
+        // Privileges stay as they are now.
+        let live = counterpart(self.live, object).filter(|it| it.kind == Kind::Routine);
+        for statement in &live.unwrap_or(object).state {
+            steps.push(Step::Run(vec![NO_NEW_ACCOUNTS.to_owned(), statement.clone()]));
+        }
+        steps
+    }
+
+    pub(super) fn to_create(&self, kind: Kind) -> impl Iterator<Item = &Object> {
+        changed(self.restored, self.live, kind)
+    }
+
+    /// Whether a table that stays refers to one that is replaced.
+    fn is_incoming(&self, key: &ForeignKey) -> bool {
+        let is_replaced = |table| self.live.index_of(table).or(self.restored.index_of(table)).is_some();
+        is_replaced(&key.parent) && !is_replaced(&key.child)
+    }
+
+    fn keys_to_create(&self) -> impl Iterator<Item = &ForeignKey> {
+        let own = self
+            .restored
+            .foreign_keys
+            .iter()
+            .filter(|key| self.restored.index_of(&key.child).is_some());
+        own.chain(self.live.foreign_keys.iter().filter(|key| self.is_incoming(key)))
+    }
+
+    /// The keys between rows of different moments.
+    pub(super) fn keys_across_boundary(&self) -> impl Iterator<Item = &ForeignKey> {
+        self.keys_to_create().filter(|key| {
+            self.restored
+                .index_of(&key.child)
+                .and(self.restored.index_of(&key.parent))
+                .is_none()
+        })
+    }
+}
+
+fn counterpart<'a>(catalog: &'a Catalog, object: &Object) -> Option<&'a Object> {
+    catalog
+        .objects
+        .iter()
+        .find(|it| it.name == object.name && it.keyword == object.keyword)
+}
+
+/// The objects of `own` that must be dropped or created. An unchanged event keeps its status, and a routine its privileges.
+fn changed<'a>(own: &'a Catalog, other: &'a Catalog, kind: Kind) -> impl Iterator<Item = &'a Object> {
+    let is_unchanged = |object: &Object| {
+        // Dropping a package also drops its body.
+        ["EVENT", "FUNCTION", "PROCEDURE"].contains(&object.keyword.as_str())
+            && counterpart(other, object).is_some_and(|it| it.create == object.create && it.session == object.session)
+    };
+    own.objects
+        .iter()
+        .filter(move |it| it.kind == kind && !is_unchanged(it))
+}
+
+/// Renames all tables of a catalog at once.
+fn rename(
+    catalog: &Catalog,
+    from: impl Fn(&TableName) -> TableName,
+    to: impl Fn(&TableName) -> TableName,
+) -> Option<Step> {
+    let pairs = Vec::from_iter(catalog.tables.iter().map(|table| (from(&table.name), to(&table.name))));
+    (!pairs.is_empty()).then_some(Step::Rename(pairs))
+}
+
+/// Each view comes after those that it reads.
+fn in_order_of_use(mut views: Vec<&Object>) -> Vec<&Object> {
+    let mut ordered = Vec::new();
+    while !views.is_empty() {
+        let reads =
+            |view: &Object, other: &Object| view.name != other.name && view.create.contains(&quoted(&other.name));
+        let next = views
+            .iter()
+            .position(|view| !views.iter().any(|other| reads(view, other)));
+        ordered.push(views.remove(next.unwrap_or(0)));
+    }
+    ordered
+}

@@ -1,0 +1,84 @@
+//! Makes restored data that of the distribution's server, on a machine without a cluster.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use super::archive::Backup;
+use super::directory::require_room;
+use super::scratch::Scratch;
+use crate::error::{During, Error, Result};
+use crate::mysql::admin::provision::{self, Packaging};
+use crate::mysql::config::Config;
+use crate::mysql::config::portable::Setting;
+use crate::mysql::reseed::{give, local};
+use crate::mysql::server::daemon;
+use crate::mysql::state::Liveness;
+use crate::platform::distribution::Distribution;
+use crate::platform::systemd::Verb;
+use crate::sys::files;
+
+/// The options of plugins that baton loads itself.
+const OWN_PLUGINS: [&str; 2] = [
+    "--loose-plugin_load_add=semisync_",
+    "--loose-plugin_load_add=mysql_clone",
+];
+
+pub(crate) struct Installation {
+    config: Config,
+    pub(crate) unit: &'static str,
+    /// Gets the settings of the server that was backed up.
+    pub(crate) option_file: PathBuf,
+}
+
+impl Installation {
+    pub(crate) fn plan(backup: &Backup) -> Result<Installation> {
+        let packaging = Packaging {
+            distribution: Distribution::of_this_node(),
+            family: backup.server.family,
+        };
+        let config = provision::config_of(&provision::discover()?)?;
+        daemon::check_datadir(&config, &daemon::account(&config)?)?;
+        Ok(Installation {
+            config,
+            unit: packaging.unit(),
+            option_file: packaging.option_directory().join("restored.cnf"),
+        })
+    }
+
+    pub(crate) fn datadir(&self) -> &Path {
+        &self.config.datadir
+    }
+
+    /// Uses up the scratch server's data. After an interruption, a new restore completes the work.
+    pub(crate) fn run(&self, scratch: &Scratch, backup: &Backup, tell: &dyn Fn(String)) -> Result<()> {
+        let device = |path: &Path| path.metadata().map(|it| it.dev()).ok();
+        if device(&scratch.data) != device(self.datadir()) {
+            require_room(self.datadir(), give::size(&scratch.data))?;
+        }
+        scratch.run(backup, Vec::new(), |_, connection| {
+            connection.run("DROP USER CURRENT_USER")
+        })?;
+        scratch.forget_state()?;
+        tell(format!("moving the data to {}", self.datadir().display()));
+        local::receive(&self.config, &scratch.data)?;
+        tell(format!("restarting {}", self.unit));
+        Verb::Stop.apply(&[self.unit])?;
+        if let Liveness::Running(server) = daemon::find(self.datadir())? {
+            return Err(Error::State(format!(
+                "the server runs outside {}: stop process {}",
+                self.unit, server.pid
+            )));
+        }
+        local::install(&self.config)?;
+        let mut text = format!("# The settings of backup {}.\n[mysqld]\n", backup.name());
+        for option in &backup.options {
+            if !OWN_PLUGINS.iter().any(|plugin| option.starts_with(plugin)) {
+                text += &Setting::parse(option).line();
+            }
+        }
+        files::install(&self.option_file, text.as_bytes(), 0o644)?;
+        Verb::Start
+            .apply(&[self.unit])
+            .during("the restored data is in place, but its server did not start")
+    }
+}

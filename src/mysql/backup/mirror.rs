@@ -1,0 +1,125 @@
+//! Gives every node a copy of the newest backup. The nodes meet as they do for a rebuild: the recipient listens, and publishes
+//! its certificate's fingerprint, and the sender proves that it knows the replication password.
+
+use std::io::{self, BufWriter, Read, Write};
+use std::num::NonZeroU64;
+use std::path::Path;
+use std::time::Duration;
+
+use hmac::Mac;
+
+use super::archive::{self, BACKUPS, name_of};
+use super::directory::{publish, remove_tree, require_room};
+use super::{BackupEntry, LONGEST, MirrorRequest, pack};
+use crate::cluster::configuration::Resource;
+use crate::error::{Error, Result};
+use crate::mysql::config;
+use crate::mysql::reseed::proof;
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
+use crate::sys::files;
+use crate::sys::meeting::{self, Accepted, Listener, PORT};
+use crate::sys::throttle::Throttle;
+use crate::sys::tls::Fingerprint;
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(14);
+const SILENCE: Duration = Duration::from_secs(120);
+/// Leaves more than half of a gigabit link to replication.
+const DEFAULT_MIB_PER_SECOND: NonZeroU64 = NonZeroU64::new(50).unwrap();
+const PARTIAL: &str = "mirror.partial";
+
+/// On a shared file system, hard links are enough. Returns whether they could be made.
+pub(crate) fn link(root: &Path, from: &str, backup: &BackupEntry) -> Result<bool> {
+    let name = name_of(backup.finished);
+    let (source, partial) = (
+        root.with_file_name(from).join(BACKUPS).join(&name),
+        root.join(BACKUPS).join(PARTIAL),
+    );
+    remove_tree(&partial)?;
+    let paths = [&source, &partial].map(|path| path.display().to_string());
+    let copy = Command::new("cp").args(["--archive", "--link", "--"]).args(paths);
+    if !copy.run(Deadline::after(LONGEST))?.status.success() {
+        return remove_tree(&partial).map(|()| false);
+    }
+    publish(&partial, &name).map(|()| true)
+}
+
+/// `ask` publishes the request.
+pub(crate) fn receive(
+    resource: &Resource,
+    root: &Path,
+    from: &str,
+    backup: &BackupEntry,
+    ask: impl FnOnce(MirrorRequest),
+) -> Result<()> {
+    require_room(root, backup.stored_bytes())?;
+    let (_, config) = config::of(resource, "", LONGEST)?;
+    let mut listener = Listener::open()?;
+    let fingerprint = listener.fingerprint.to_string();
+    let expected = proof(&config, &fingerprint)?;
+    ask(MirrorRequest {
+        from: from.to_owned(),
+        finished: backup.finished,
+        fingerprint,
+    });
+    let authenticate = move |stream: &mut Accepted| {
+        let mut given = [0; 32];
+        stream.read_exact(&mut given).ok()?;
+        expected.clone().verify_slice(&given).ok()
+    };
+    let Some((stream, ())) = listener.accept(Deadline::after(ANSWER_TIMEOUT), SILENCE, authenticate) else {
+        return Err(Error::State(format!(
+            "{from} did not send it: check that no firewall blocks port {PORT}"
+        )));
+    };
+    drop(listener);
+    let partial = root.join(BACKUPS).join(PARTIAL);
+    files::private_directory(&partial)?;
+    let unpacked = tar::Archive::new(stream).unpack(&partial);
+    unpacked.map_err(|error| Error::os(format!("receiving it from {from}"), error))?;
+    pack::check(&partial)?;
+    publish(&partial, &name_of(backup.finished))
+}
+
+pub(crate) fn send(resource: &Resource, root: &Path, to: &str, request: &MirrorRequest) -> Result<()> {
+    let _lock = archive::suspend_retention()?;
+    let (_, config) = config::of(resource, "", LONGEST)?;
+    let fingerprint = Fingerprint::parse("the request's certificate", &request.fingerprint)?;
+    let mut stream = meeting::connect(&config.address_of(to), fingerprint, SILENCE)?;
+    let proof = proof(&config, &request.fingerprint)?.finalize().into_bytes();
+    let throttle = Throttle::new(NonZeroU64::new(config.rebuild_max_rate).unwrap_or(DEFAULT_MIB_PER_SECOND));
+    let write = || -> io::Result<()> {
+        stream.write_all(&proof)?;
+        let mut builder = tar::Builder::new(BufWriter::with_capacity(
+            1 << 16,
+            Throttled {
+                to: &mut stream,
+                throttle,
+            },
+        ));
+        builder.follow_symlinks(false);
+        builder.append_dir_all(".", root.join(BACKUPS).join(name_of(request.finished)))?;
+        builder.into_inner()?.flush()?;
+        // Closing a socket with unread input would discard what is still to be sent, so the recipient closes first.
+        let _ = stream.read(&mut [0]);
+        Ok(())
+    };
+    write().map_err(|error| Error::os(format!("sending a backup to {to}"), error))
+}
+
+struct Throttled<W> {
+    to: W,
+    throttle: Throttle,
+}
+
+impl<W: Write> Write for Throttled<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let length = self.to.write(bytes)?;
+        self.throttle.pass(length as u64);
+        Ok(length)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.to.flush()
+    }
+}

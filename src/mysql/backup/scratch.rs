@@ -1,0 +1,308 @@
+//! Restores a backup and its binary logs into a directory of their own.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::archive::Backup;
+use super::directory::{self, PASSAGE, create_passage, entries, remove_tree, require_room, set_mode};
+use super::plan::Period;
+use super::replay::{self, Applier, Goal, Replayed};
+use super::{LONGEST, pack, take};
+use crate::cluster::configuration::Resource;
+use crate::cluster::store;
+use crate::error::{Error, Result};
+use crate::mysql::config::credentials::{Login, Secret};
+use crate::mysql::config::{self, Config};
+use crate::mysql::connection::Connection;
+use crate::mysql::dialect::Family;
+use crate::mysql::reseed::{self, local, position};
+use crate::mysql::server::temporary::{self, Server};
+use crate::mysql::server::{daemon, datadir};
+use crate::mysql::state::Liveness;
+use crate::sys::command::Command;
+use crate::sys::deadline::Deadline;
+use crate::sys::files::{self, Lock};
+use crate::sys::random;
+
+/// Marks a directory as one that baton may delete, and is locked during a restore.
+const MARKER: &str = "baton-scratch";
+/// Describes the restored data like a backup. It does not exist during a replay.
+const STATE: &str = "restored.json";
+const CLIENT_FILE: &str = "client.cnf";
+const USER: &str = "baton_restore";
+const STOP: Duration = Duration::from_secs(600);
+
+pub(crate) struct Scratch {
+    pub(super) config: Config,
+    pub(crate) directory: PathBuf,
+    pub(super) data: PathBuf,
+    runtime: PathBuf,
+    login: Login,
+    /// The administrator's options for the server.
+    pub(crate) overrides: Vec<String>,
+}
+
+/// The result of `CHECK TABLE`.
+pub(crate) struct Checked {
+    pub(crate) tables: usize,
+    pub(crate) errors: Vec<String>,
+}
+
+impl Scratch {
+    pub(crate) fn at(resource: &Resource, directory: &Path) -> Result<Scratch> {
+        take::require_outside_data(resource, directory)?;
+        let login = Login {
+            user: USER.to_owned(),
+            // The prefix satisfies password policies.
+            password: Some(Secret::new(format!("Aa1-{}", random::hex::<16>()?))),
+            tls: None,
+        };
+        Ok(Scratch {
+            config: config::of(resource, "", LONGEST)?.1,
+            directory: directory.to_owned(),
+            data: directory.join("data"),
+            runtime: directory::runtime_of(directory),
+            login,
+            overrides: Vec::new(),
+        })
+    }
+
+    pub(crate) fn client_file(&self) -> PathBuf {
+        self.directory.join(CLIENT_FILE)
+    }
+
+    pub(crate) fn exists(&self) -> bool {
+        self.directory.join(MARKER).exists()
+    }
+
+    /// Whether its server has been handed to the administrator.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.exists() && self.client_file().exists()
+    }
+
+    /// What the last replay has left; none if that was interrupted.
+    pub(crate) fn state(&self) -> Result<Option<Backup>> {
+        store::load_file(&self.directory.join(STATE))
+    }
+
+    /// Call this before the data changes.
+    pub(super) fn forget_state(&self) -> Result<()> {
+        files::remove(&self.directory.join(STATE))
+    }
+
+    /// Fills a claimed directory. Returns the backup with its exact position. `tell` gets a description of the progress.
+    pub(crate) fn unpack(&self, backup: &Backup, tell: &dyn Fn(String)) -> Result<Backup> {
+        let installed = daemon::product(&daemon::binary(&self.config)?, Deadline::after(STOP))?;
+        if installed.family != backup.server.family || installed.version.series() < backup.server.version.series() {
+            return Err(Error::State(format!(
+                "the backup is from {}, which {installed} cannot open",
+                backup.server
+            )));
+        }
+        self.copy_files(backup, tell)?;
+        let mut backup = backup.clone();
+        if backup.compressed_bytes.is_none() && installed.family == Family::MariaDb {
+            let recovered = position::recover(self.server(&backup, &[])?)?;
+            backup.position = backup.position.followed_by(&recovered.applied);
+        }
+        Ok(backup)
+    }
+
+    /// Adds the options that this node's server has got since the backup. Later transactions may depend on them.
+    pub(crate) fn add_live_options(&self, backup: &mut Backup) -> Result<()> {
+        let running = local::current_options(&self.config, backup.server.family);
+        let mut options = running.or_else(|_| local::configured_options(&self.config))?;
+        options.retain(|option| !backup.options.contains(option));
+        backup.options.splice(0..0, options);
+        Ok(())
+    }
+
+    /// `period` begins with what is in the directory. The server is stopped afterwards.
+    pub(crate) fn replay(&self, period: Period<'_>, goal: &Goal, tell: &dyn Fn(String)) -> Result<Replayed> {
+        let mut state = period.backup.clone();
+        self.stop_server()?;
+        tell("starting the scratch server".to_owned());
+        let replayed = self.run(
+            &state,
+            replay::server_options(state.server.family),
+            |server, connection| {
+                self.forget_state()?;
+                let replayed = replay::run(
+                    Applier::new(server, connection)?,
+                    period.segments,
+                    &state.position,
+                    goal,
+                    tell,
+                );
+                tell("writing the data to disk".to_owned());
+                replayed
+            },
+        )?;
+        state.position = replayed.position.clone();
+        store::save_file(&self.directory.join(STATE), &state)?;
+        Ok(replayed)
+    }
+
+    /// Starts the server for the administrator, after a replay.
+    pub(crate) fn serve(&self, backup: &Backup) -> Result<()> {
+        self.server(backup, &self.overrides)?.start_detached(&self.login)?;
+        let password = self.login.password.as_ref().map_or("", Secret::reveal);
+        let socket = temporary::socket(&self.runtime);
+        let text = format!(
+            "[client]\nuser={USER}\npassword={password}\nsocket={}\n",
+            socket.display()
+        );
+        files::replace(&self.client_file(), text.as_bytes())
+    }
+
+    pub(crate) fn check(&self, backup: &Backup, tell: &dyn Fn(String)) -> Result<Checked> {
+        self.run(backup, Vec::new(), |_, connection| check_tables(connection, tell))
+    }
+
+    /// Runs the server with more options for the time of `work`.
+    pub(super) fn run<T>(
+        &self,
+        backup: &Backup,
+        mut options: Vec<String>,
+        work: impl FnOnce(Server<'_>, &mut Connection) -> Result<T>,
+    ) -> Result<T> {
+        options.push(format!("--innodb-buffer-pool-size={}M", buffer_pool_mib(backup.bytes)));
+        options.extend_from_slice(&self.overrides);
+        let server = self.server(backup, &options)?;
+        server.with_new_account(&self.login, |connection| work(server, connection))
+    }
+
+    pub(crate) fn remove(&self) -> Result<()> {
+        let _lock = self.lock()?;
+        self.clear()
+    }
+
+    pub(crate) fn lock(&self) -> Result<Lock> {
+        let busy = || Error::State(format!("another restore is running in {}", self.directory.display()));
+        Lock::try_take(&self.directory.join(MARKER))?.ok_or_else(busy)
+    }
+
+    /// Takes a directory that is new, empty, or left by an interrupted restore.
+    pub(crate) fn claim(&self) -> Result<Lock> {
+        let shown = self.directory.display();
+        let is_own = |path: &PathBuf| path.ends_with("lost+found");
+        if self.is_complete() || !self.exists() && !entries(&self.directory)?.iter().all(is_own) {
+            return Err(Error::State(format!(
+                "{shown} is not empty: choose a new directory with --into"
+            )));
+        }
+        create_passage(&self.directory)?;
+        let lock = self.lock()?;
+        self.remove_data()?;
+        Ok(lock)
+    }
+
+    fn stop_server(&self) -> Result<()> {
+        let (data, socket) = (self.data.clone(), temporary::socket(&self.runtime));
+        if let Ok(real) = data.canonicalize() {
+            let options = daemon::options(&self.config)?;
+            let configured = [self.config.datadir.as_path()]
+                .into_iter()
+                .chain(options.value("datadir").map(Path::new));
+            let is_configured = configured
+                .filter_map(|path| path.canonicalize().ok())
+                .any(|path| path == real);
+            if is_configured || matches!(daemon::find(&data)?, Liveness::Running(server) if !server.listens_on(&socket))
+            {
+                return Err(Error::State(format!(
+                    "{} is the data directory of another server now, so it is left alone",
+                    data.display()
+                )));
+            }
+            daemon::stop(&data, Deadline::after(STOP))?;
+        }
+        files::remove(&self.client_file())
+    }
+
+    fn remove_data(&self) -> Result<()> {
+        self.stop_server()?;
+        self.forget_state()?;
+        remove_tree(&self.data)?;
+        remove_tree(&self.runtime)
+    }
+
+    /// The caller holds the lock.
+    pub(crate) fn clear(&self) -> Result<()> {
+        self.remove_data()?;
+        files::remove(&self.directory.join(MARKER))?;
+        // It may be a mount point, or have an administrator's files by now.
+        let _ = std::fs::remove_dir(&self.directory);
+        Ok(())
+    }
+
+    fn copy_files(&self, backup: &Backup, tell: &dyn Fn(String)) -> Result<()> {
+        require_room(&self.directory, backup.bytes + backup.bytes / 10)?;
+        let data = self.data.display().to_string();
+        // No other user can put a link in root's way meanwhile.
+        set_mode(&self.directory, 0o700)?;
+        if backup.compressed_bytes.is_some() {
+            let progress = |bytes| tell(format!("unpacking the backup: {}%", 100 * bytes / backup.bytes.max(1)));
+            pack::unpack(&backup.directory, &self.data, &progress)?;
+        } else {
+            tell("copying the backup".to_owned());
+            let source = backup.directory.join("data");
+            let (size, source) = (reseed::give::size(&source), source.display().to_string());
+            if size < backup.bytes {
+                return Err(Error::BadCopy(format!(
+                    "the backup is incomplete: {source} has {size} of {} bytes",
+                    backup.bytes
+                )));
+            }
+            let copy = Command::new("cp").args(["--archive", "--reflink=auto", "--", &source, &data]);
+            copy.tied().output(Deadline::after(LONGEST))?;
+        }
+        for note in datadir::BACKUP_NOTES {
+            files::remove(&self.data.join(note))?;
+        }
+        let account = daemon::account(&self.config)?;
+        let chown = Command::new("chown").args(["-hR", &format!("{}:{}", account.uid, account.gid), "--", &data]);
+        chown.output(Deadline::after(LONGEST))?;
+        set_mode(&self.directory, PASSAGE)
+    }
+
+    fn server<'a>(&'a self, backup: &'a Backup, overrides: &'a [String]) -> Result<Server<'a>> {
+        reseed::raise_open_files_limit()?;
+        directory::admit_server(&self.config, &self.directory)?;
+        Ok(Server {
+            config: &self.config,
+            family: backup.server.family,
+            data: &self.data,
+            options: &backup.options,
+            overrides,
+            runtime: &self.runtime,
+        })
+    }
+}
+
+/// At most a quarter of the available memory: the live server may need more later.
+fn buffer_pool_mib(data_bytes: u64) -> u64 {
+    let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
+    let mut words = meminfo.split_whitespace().skip_while(|word| *word != "MemAvailable:");
+    let available_kib: u64 = words.nth(1).and_then(|word| word.parse().ok()).unwrap_or(0);
+    (available_kib / 1024 / 4).min(data_bytes >> 20).clamp(128, 8192)
+}
+
+fn check_tables(connection: &mut Connection, tell: &dyn Fn(String)) -> Result<Checked> {
+    let tables = connection.rows(
+        "SELECT CONCAT('`', REPLACE(TABLE_SCHEMA, '`', '``'), '`.`', REPLACE(TABLE_NAME, '`', '``'), '`') AS name \
+         FROM information_schema.TABLES WHERE TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') \
+         AND TABLE_SCHEMA NOT IN ('information_schema', 'performance_schema', 'sys')",
+    )?;
+    let mut errors = Vec::new();
+    for (index, table) in tables.iter().enumerate() {
+        let name = table.text(&["name"])?;
+        tell(format!("checking table {} of {}: {name}", index + 1, tables.len()));
+        for row in connection.rows(&format!("CHECK TABLE {name}"))? {
+            if row.text(&["Msg_type"])?.eq_ignore_ascii_case("error") {
+                errors.push(format!("{name}: {}", row.text(&["Msg_text"])?));
+            }
+        }
+    }
+    let tables = tables.len();
+    Ok(Checked { tables, errors })
+}

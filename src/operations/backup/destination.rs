@@ -1,0 +1,195 @@
+//! Where restored data goes: the plan, the question and the result of each kind of restore.
+
+use super::input;
+use super::location::Location;
+use crate::cluster::configuration::Configuration;
+use crate::context;
+use crate::error::{Error, Result};
+use crate::health::Health;
+use crate::mysql::backup::archive::Backup;
+use crate::mysql::backup::copy_back::{Outcome, Primary, Scope, TableName};
+use crate::mysql::backup::install::Installation;
+use crate::mysql::backup::scratch::Scratch;
+use crate::output::{self, Colour};
+
+/// The administrator's scratch server stays untouched while another one delivers data.
+pub(super) const SCRATCH_NAMES: [&str; 2] = ["scratch", "transfer"];
+
+#[derive(clap::Args)]
+#[group(id = "destination", multiple = true, requires = "until", conflicts_with = "list")]
+pub(super) struct Options {
+    /// Replace this table on the primary, with its triggers, and keep the live one; repeatable
+    #[arg(long, value_name = "SCHEMA.TABLE")]
+    table: Vec<String>,
+    /// The same for a whole schema, with its views, routines and events; repeatable
+    #[arg(long, value_name = "SCHEMA")]
+    schema: Vec<String>,
+    /// Rewind the cluster: the same for all schemas
+    #[arg(long, conflicts_with_all = ["table", "schema"])]
+    cluster: bool,
+    /// Start this machine's own server on the data, ready for `baton setup`
+    #[arg(long, requires = "from", conflicts_with_all = ["table", "schema", "cluster"])]
+    new_server: bool,
+}
+
+pub(super) enum Destination {
+    Scratch,
+    Primary(Scope),
+    NewServer,
+}
+
+impl Options {
+    pub(super) fn get(&self) -> Result<Destination> {
+        let tables = self
+            .table
+            .iter()
+            .map(|it| input::table(it))
+            .collect::<Result<Vec<_>>>()?;
+        let schemas = Vec::from_iter(self.schema.iter().map(|it| input::unquoted(it)));
+        Ok(if self.new_server {
+            Destination::NewServer
+        } else if self.cluster {
+            Destination::Primary(Scope::Cluster)
+        } else if tables.is_empty() && schemas.is_empty() {
+            Destination::Scratch
+        } else {
+            Destination::Primary(Scope::Named { tables, schemas })
+        })
+    }
+
+    pub(super) fn arguments(&self) -> Vec<String> {
+        let mut arguments = Vec::from_iter(self.table.iter().map(|it| format!("--table={it}")));
+        arguments.extend(self.schema.iter().map(|it| format!("--schema={it}")));
+        arguments.extend(self.cluster.then(|| "--cluster".to_owned()));
+        arguments.extend(self.new_server.then(|| "--new-server".to_owned()));
+        arguments
+    }
+}
+
+impl Destination {
+    pub(super) fn scratch_name(&self) -> &'static str {
+        let [own, transfer] = SCRATCH_NAMES;
+        if let Destination::Scratch = self { own } else { transfer }
+    }
+
+    /// The node that must do the work, unless this one can.
+    pub(super) fn other_node(&self, location: &Location<'_>) -> Result<Option<String>> {
+        let is_member =
+            || location.context.is_some() || Configuration::on_disk().is_ok_and(|it| !it.resources().is_empty());
+        match self {
+            Destination::NewServer if is_member() => Err(Error::State(
+                "this machine belongs to a cluster: use --cluster to rewind it, or baton rebuild for one node"
+                    .to_owned(),
+            )),
+            Destination::NewServer | Destination::Scratch => Ok(None),
+            Destination::Primary(_) => match location.context.as_ref().and_then(|it| it.last_primary()) {
+                Some(primary) => Ok((primary != location.node()).then_some(primary)),
+                None => Err(Error::State(
+                    "there is no primary to restore to: see baton status".to_owned(),
+                )),
+            },
+        }
+    }
+
+    /// None if no earlier restore has stopped halfway through its exchange of the tables.
+    pub(super) fn finish_interrupted(&self, scratch: &Scratch, yes: bool) -> Result<Option<Health>> {
+        let Destination::Primary(_) = self else { return Ok(None) };
+        let mut primary = Primary::connect(scratch)?;
+        if !primary.has_unfinished_swap()? {
+            return Ok(None);
+        }
+        say("An earlier restore was interrupted while it exchanged the tables. Its copy is complete and checked.");
+        if !output::confirm("Finish it?", yes)? {
+            return Ok(Some(Health::Degraded));
+        }
+        context::note_change();
+        print_problems(&primary.finish_swap()?);
+        say("The earlier restore is finished. If you meant other data or another moment, run this command again.");
+        Ok(Some(Health::Degraded))
+    }
+
+    pub(super) fn confirm(&self, backup: &Backup, yes: bool) -> Result<bool> {
+        match self {
+            Destination::Scratch => return Ok(true),
+            Destination::Primary(scope) => {
+                say(&format!("This REPLACES {} on all nodes.", describe(scope)));
+                say(
+                    "The restored tables are loaded beside the live ones and compared first, so each node needs room for them. \
+                     Queries fail for a moment while they are exchanged. The live tables, with all writes until then, are kept in \
+                     SCHEMA_before_restore_TIME. Accounts stay as they are now.",
+                );
+            }
+            Destination::NewServer => {
+                let plan = Installation::plan(backup)?;
+                say(&format!(
+                    "This REPLACES the data and the accounts in {}, and restarts {}. The present files are kept there, in \
+                     .baton/before-setup-TIME. The backup's settings are written to {}.",
+                    plan.datadir().display(),
+                    plan.unit,
+                    plan.option_file.display()
+                ));
+            }
+        }
+        output::confirm("Continue?", yes)
+    }
+
+    /// The scratch server has the data, and is stopped.
+    pub(super) fn deliver(&self, scratch: &Scratch, state: &Backup, tell: &dyn Fn(String)) -> Result<Health> {
+        if let Destination::Primary(scope) = self {
+            let outcome = Primary::connect(scratch)?.copy_back(scratch, state, scope, tell, context::note_change)?;
+            return Ok(print_outcome(scope, &outcome));
+        }
+        context::note_change();
+        Installation::plan(state)?.run(scratch, state, tell)?;
+        output::say_painted(Colour::Green, "This machine's server is running on the restored data.");
+        say("Set its memory sizes, and check its scheduled events. Then run baton setup here, and baton backup setup.");
+        Ok(Health::Fine)
+    }
+}
+
+fn describe(scope: &Scope) -> String {
+    let Scope::Named { tables, schemas } = scope else {
+        return "all schemas".to_owned();
+    };
+    let schemas = schemas.iter().map(|name| format!("the schema {name}"));
+    Vec::from_iter(tables.iter().map(TableName::to_string).chain(schemas)).join(", ")
+}
+
+fn print_outcome(scope: &Scope, outcome: &Outcome) -> Health {
+    let text = format!(
+        "Restored {}. Tables: {}. Rows: {}.",
+        describe(scope),
+        outcome.tables,
+        outcome.rows
+    );
+    output::say_painted(Colour::Green, &text);
+    if !outcome.kept.is_empty() {
+        say("The previous tables and definitions are in these schemas. Drop them when you no longer need them:");
+        outcome
+            .kept
+            .iter()
+            .for_each(|schema| output::say_wrapped("    ", schema));
+    }
+    if !outcome.disabled_events.is_empty() {
+        say(&format!(
+            "These events are back, but disabled: {}. Start them with ALTER EVENT.",
+            outcome.disabled_events.join(", ")
+        ));
+    }
+    print_problems(&outcome.problems);
+    if outcome.problems.is_empty() {
+        Health::Fine
+    } else {
+        Health::Degraded
+    }
+}
+
+fn print_problems(problems: &[String]) {
+    problems
+        .iter()
+        .for_each(|problem| output::say_painted(Colour::Yellow, &format!("Check this: {problem}.")));
+}
+
+fn say(text: &str) {
+    output::say_wrapped("", text);
+}

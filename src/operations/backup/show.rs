@@ -1,0 +1,182 @@
+//! `baton backup`: the settings, the backups and each node's archive.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::context::ClusterContext;
+use crate::error::Result;
+use crate::health::Health;
+use crate::health::backups::{self, Backups, Reports};
+use crate::health::problems::Problem;
+use crate::mysql::backup::{BackupEntry, BackupSettings, archive, shared};
+use crate::output;
+use crate::sys::clock;
+
+/// What `--json` prints. Fields may be added, none is renamed or removed.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct BackupList {
+    /// The result, matching the exit code.
+    state: Health,
+    /// As in `baton status`; null if backups are not set up.
+    summary: Option<Backups>,
+    /// The newest 32 backups of each online node, oldest first.
+    backups: Vec<Listed>,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+struct Listed {
+    /// The value for `--backup`.
+    name: String,
+    /// The node whose data it has.
+    taken_on: String,
+    /// The online nodes that have a copy.
+    nodes: Vec<String>,
+    /// The size of the data.
+    bytes: u64,
+    /// Its size on disk.
+    stored_bytes: u64,
+    /// Whether a server was started on it to check its position. False for backups of release 1.0.0.
+    started: bool,
+    /// When its last test restore ended, in RFC 3339 format (UTC).
+    verified_at: Option<String>,
+    /// Why that failed.
+    error: Option<String>,
+}
+
+impl Listed {
+    fn row(&self) -> Vec<String> {
+        let verification = match (&self.verified_at, &self.error) {
+            (Some(at), Some(_)) => format!("FAILED {}", clock::local(at)),
+            (Some(at), None) => format!("restored {}", clock::local(at)),
+            (None, _) if self.started => "position checked".to_owned(),
+            (None, _) => "none".to_owned(),
+        };
+        vec![
+            self.name.clone(),
+            self.nodes.join(","),
+            output::size(self.bytes),
+            output::size(self.stored_bytes),
+            verification,
+        ]
+    }
+}
+
+fn list(reports: &Reports) -> Vec<Listed> {
+    let mut entries: Vec<&BackupEntry> = reports.values().flat_map(|report| report.entries()).collect();
+    entries.sort_by_key(|it| &it.verification);
+    let latest = BTreeMap::from_iter(entries.into_iter().map(|it| (it.finished, it)));
+    let listed = |backup: &BackupEntry| Listed {
+        name: archive::name_of(backup.finished),
+        taken_on: backup.node.clone(),
+        nodes: reports
+            .keys()
+            .filter(|node| reports[*node].holds(backup.finished))
+            .cloned()
+            .collect(),
+        bytes: backup.bytes,
+        stored_bytes: backup.stored_bytes(),
+        started: backup.compressed_bytes.is_some(),
+        verified_at: backup.verification.as_ref().map(|it| clock::stamp_of(it.at)),
+        error: backup.verification.clone().and_then(|it| it.error),
+    };
+    latest.into_values().map(listed).collect()
+}
+
+pub(super) fn json(context: &ClusterContext) -> Result<Health> {
+    let reports = shared::reports(&context.tools, &context.resource.id)?;
+    let summary = backups::status(context, &reports);
+    let state = if summary.is_some() && problems(context, &reports).is_empty() {
+        Health::Fine
+    } else {
+        Health::Degraded
+    };
+    output::say(&output::shown(&BackupList {
+        state,
+        summary,
+        backups: list(&reports),
+    })?);
+    Ok(state)
+}
+
+pub(super) fn text(context: &ClusterContext) -> Result<Health> {
+    let Some(settings) = shared::settings(&context.configuration, &context.resource.id)? else {
+        output::say("Backups are not set up. To begin:\n    baton backup setup /var/backups/baton");
+        return Ok(Health::Degraded);
+    };
+    let reports = shared::reports(&context.tools, &context.resource.id)?;
+    output::say_wrapped("", &schedule(&settings));
+    print_table(
+        ["BACKUP", "NODES", "DATA", "ON DISK", "VERIFICATION"],
+        list(&reports).iter().map(Listed::row),
+    );
+    let time = |at: Option<i64>| at.map_or("-".to_owned(), |at| clock::local(&clock::stamp_of(at)));
+    let row = |node: String| {
+        let report = reports.get(&node).cloned().unwrap_or_default();
+        let activity = match report.percent {
+            Some(percent) => format!("backup: {percent}%"),
+            None if report.is_mirroring => "fetching a backup".to_owned(),
+            None if report.is_verifying => "test restore".to_owned(),
+            None => "-".to_owned(),
+        };
+        vec![
+            node,
+            time(report.restorable.map(|it| it.oldest)),
+            time(report.archived_until),
+            time(report.shipped_until),
+            activity,
+        ]
+    };
+    print_table(
+        ["NODE", "OLDEST BACKUP", "LOGS UNTIL", "OFF-SITE UNTIL", "RUNNING"],
+        context.nodes().into_iter().map(row),
+    );
+    Ok(print_problems(context, &reports))
+}
+
+fn print_table(head: [&str; 5], rows: impl Iterator<Item = Vec<String>>) {
+    output::say("");
+    output::table(&Vec::from_iter(
+        [head.map(str::to_owned).to_vec()].into_iter().chain(rows),
+    ));
+}
+
+pub(super) fn schedule(settings: &BackupSettings) -> String {
+    format!(
+        "A backup is taken daily at {:02}:{:02} ({}), and every node archives the binary logs, in {}. Retention: {} day{}.",
+        settings.minute_of_day / 60,
+        settings.minute_of_day % 60,
+        clock::zone(),
+        settings.directory.display(),
+        settings.keep_days,
+        if settings.keep_days == 1 { "" } else { "s" }
+    )
+}
+
+fn problems(context: &ClusterContext, reports: &Reports) -> Vec<Problem> {
+    let mut problems = backups::notices(context, reports);
+    for node in context.nodes().iter().filter(|node| !reports.contains_key(*node)) {
+        let text = "it reports nothing about backups: it is offline, or its service is not running";
+        problems.push(Problem::on(
+            node,
+            text,
+            Some("systemctl status baton-maintenance".to_owned()),
+        ));
+    }
+    problems
+}
+
+pub(super) fn print_problems(context: &ClusterContext, reports: &Reports) -> Health {
+    let problems = problems(context, reports);
+    for problem in &problems {
+        output::say("");
+        problem.print();
+    }
+    if problems.is_empty() {
+        Health::Fine
+    } else {
+        Health::Degraded
+    }
+}

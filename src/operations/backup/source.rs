@@ -1,0 +1,120 @@
+//! Chooses the backup and the node for a restore, or says why there is none.
+
+use super::location::Location;
+use crate::error::Result;
+use crate::health::Health;
+use crate::mysql::backup::BackupReport;
+use crate::mysql::backup::archive::{self, Archive};
+use crate::mysql::backup::plan::{self, Period, Until};
+use crate::output;
+use crate::sys::clock;
+
+/// The backups on this node that the administrator allows.
+pub(super) fn periods<'a>(location: &Location<'_>, archives: &'a [Archive]) -> Vec<Period<'a>> {
+    let mut periods = plan::periods(archives);
+    periods.retain(|period| {
+        location
+            .options
+            .backup
+            .is_none_or(|wanted| period.backup.finished == wanted)
+    });
+    periods
+}
+
+pub(super) fn choose<'a>(archives: &[Archive], periods: &[Period<'a>], until: &Until) -> Option<Period<'a>> {
+    plan::choose(periods, until).filter(|it| *until != Until::Latest || is_current(archives, it))
+}
+
+/// Another node that may reach the target if this one does not, or that has less to replay.
+pub(super) fn better_node(location: &Location<'_>, own: Option<Period<'_>>, until: &Until) -> Result<Option<String>> {
+    let target = if let Until::Time(time) = until { *time } else { i64::MAX };
+    let is_better = |report: &BackupReport| match (own, location.options.backup, until) {
+        (None, Some(wanted), _) => report.holds(wanted),
+        (None, None, _) => report.oldest_backup.is_some(),
+        (Some(_), Some(_), _) | (Some(_), None, Until::Gtid(_)) => false,
+        (Some(own), None, Until::Time(_) | Until::Latest) => report.restorable.is_some_and(|theirs| {
+            let is_newer =
+                own.backup.finished < theirs.newest && theirs.newest <= target && report.archive_error.is_none();
+            is_newer || *until == Until::Latest && report.archived_until > Some(own.until())
+        }),
+    };
+    let best = location
+        .others()?
+        .into_iter()
+        .filter(|(_, report)| is_better(report))
+        .min_by_key(|(_, report)| {
+            let has_no_gap = report.restorable.is_some_and(|it| it.oldest <= target);
+            (!has_no_gap, report.oldest_backup)
+        });
+    Ok(best.map(|(node, _)| node))
+}
+
+/// Whether no archived transaction comes after this period.
+fn is_current(archives: &[Archive], period: &Period<'_>) -> bool {
+    let mut chains = archives
+        .iter()
+        .filter_map(|archive| plan::chains(&archive.segments).next_back()?.first());
+    !chains.any(|first| first.since > period.until())
+}
+
+pub(super) fn refuse(reason: &str) -> Result<Health> {
+    output::say_wrapped("", &format!("{reason} Nothing was restored."));
+    Ok(Health::Degraded)
+}
+
+/// Why no backup reaches this point.
+pub(super) fn unreachable(
+    location: &Location<'_>,
+    archives: &[Archive],
+    periods: &[Period<'_>],
+    until: &Until,
+) -> String {
+    let (Some(first), Some(last)) = (periods.first(), periods.iter().max_by_key(|it| it.until())) else {
+        let name = location.options.backup.map(archive::name_of).unwrap_or_default();
+        return format!(
+            "There is no backup {name} in {} on {}.",
+            location.directory.display(),
+            location.node()
+        );
+    };
+    let (target, is_before): (String, &dyn Fn(&Period<'_>) -> bool) = match until {
+        Until::Time(time) => (clock::exact(*time), &move |period| period.backup.finished <= *time),
+        Until::Gtid(gtid) => (gtid.to_string(), &move |period| !period.backup.position.reaches(gtid)),
+        Until::Latest => ("the end of the archive".to_owned(), &|_| true),
+    };
+    let Some(before) = periods.iter().filter(|it| is_before(it)).max_by_key(|it| it.until()) else {
+        return format!(
+            "{target} is before the oldest backup, of {}.",
+            clock::exact(first.backup.finished)
+        );
+    };
+    let (end, position) = (
+        before.until(),
+        before.segments.last().map_or(&before.backup.position, |it| &it.end),
+    );
+    let chains = archives.iter().flat_map(|archive| plan::chains(&archive.segments));
+    let later = chains
+        .filter_map(<[_]>::first)
+        .filter(|it| it.since >= end && it.start != *position);
+    match later.min_by_key(|it| it.since) {
+        Some(next) => {
+            let resumes = periods
+                .iter()
+                .find(|it| it.backup.finished > end)
+                .map(|it| it.backup.finished);
+            let resumes = resumes.map(|time| format!(", and again from the backup of {}", clock::exact(time)));
+            format!(
+                "Cannot reach {target}: the binary logs have a gap from {} (after {position}) to {} (after {}). A restore is \
+                 possible up to its beginning{}.",
+                clock::exact(end),
+                clock::exact(next.since),
+                next.start,
+                resumes.unwrap_or_default()
+            )
+        }
+        None => format!(
+            "{target} is not in the archive, which ends at {}. For everything up to there: --until latest.",
+            clock::exact(last.until())
+        ),
+    }
+}

@@ -1,0 +1,184 @@
+# shellcheck shell=sh
+# shellcheck disable=SC2029,SC2154 # This file follows backup.sh, and puts commands for other nodes together.
+# The steps of restore.rs. Each runs on the primary, and gets the replica's name.
+
+# Prints the GTID of the last change of this table.
+last_change() {
+    baton restore --list "$1" | awk '/^20/ { gtid = $4 } END { print gtid }'
+}
+
+create_shop() {
+    sql "CREATE DATABASE shop; USE shop; CREATE ROLE clerk; CREATE USER buyer@localhost;
+        CREATE TABLE sessions (id INT PRIMARY KEY, hits INT) ENGINE = MEMORY; INSERT INTO sessions VALUES (1, 0);
+        CREATE TABLE items (id INT PRIMARY KEY, weight FLOAT, facts JSON, photo LONGBLOB);
+        CREATE TABLE sales (id INT PRIMARY KEY, item INT, FOREIGN KEY (item) REFERENCES items (id) ON DELETE CASCADE);
+        CREATE TABLE audit (item INT PRIMARY KEY);
+        CREATE TRIGGER audited AFTER INSERT ON items FOR EACH ROW INSERT INTO audit VALUES (NEW.id);
+        INSERT INTO items VALUES (1, 123456.78, JSON_OBJECT('price', 2.50), REPEAT('x', 15000000)), (2, 52.520008, NULL, '')"
+    baton backup setup "$directory"
+}
+
+drop_shop() {
+    for schema in $(sql "SHOW DATABASES LIKE 'shop%'"); do
+        sql "DROP DATABASE $schema"
+    done
+    sql 'DROP ROLE clerk; DROP USER buyer@localhost'
+}
+
+bring_table_back() {
+    sql 'GRANT clerk TO buyer@localhost; USE shop; UPDATE sessions SET hits = 1; UPDATE items SET weight = weight + 1;
+        UPDATE sessions SET hits = 2; DROP TABLE sessions; CREATE TABLE sessions (id INT PRIMARY KEY); INSERT INTO sessions VALUES (7)'
+    items='SELECT id, weight + 0e0, facts, CRC32(photo) FROM shop.items; SHOW CREATE TABLE shop.sales; SELECT * FROM shop.sessions'
+    before=$(sql "$items")
+    sql '/*!80020 SET binlog_transaction_compression = ON */; DELETE FROM shop.items WHERE id = 2'
+    gtid=$(last_change shop.items)
+    ssh "$1" "baton restore --until $gtid --table shop.items --table shop.sessions --yes --json" | grep '"changed": true'
+    test "$(sql "$items")" = "$before"
+    test "$(sql "SELECT id FROM $(sql "SHOW DATABASES LIKE 'shop_before%'").items")" = 1
+    sql 'USE shop; INSERT INTO items (id) VALUES (3); INSERT INTO sales VALUES (1, 3); DELETE FROM items WHERE id = 3'
+    test "$(sql 'SELECT (SELECT COUNT(*) FROM shop.sales) = 0 AND (SELECT SUM(item) FROM shop.audit) = 6')" = 1
+}
+
+# Both nodes get a row that no backup has, and then a transaction needs it.
+get_past_failing_transaction() {
+    unlogged='SET sql_log_bin = 0; INSERT INTO shop.audit VALUES (100)'
+    sql "$unlogged"
+    ssh "$1" "$client --execute '/*!80000 SET GLOBAL super_read_only = OFF */; $unlogged; /*!80000 SET GLOBAL super_read_only = ON */'"
+    sql 'INSERT INTO shop.audit VALUES (50); DELETE FROM shop.audit WHERE item = 100'
+    gtid=$(last_change shop.audit)
+    sql 'INSERT INTO shop.audit VALUES (51)'
+    refused "transaction $gtid of 20" baton restore --until latest
+    test "$(ask_scratch /tmp/refused 'SELECT MAX(item) FROM shop.audit')" = 50
+    ssh "$1" "$(grep -- --skip /tmp/refused)"
+    test "$(ask_scratch /tmp/refused 'SELECT MAX(item) FROM shop.audit')" = 51
+    ssh "$1" baton restore --remove
+}
+
+replace_failed_backup() {
+    refused "transaction $gtid of 20" baton backup verify
+    eventually 'baton backup | grep FAILED'
+    baton status --json | grep backup-failed
+    # Ends the pause of 15 minutes between two backups.
+    ssh "$1" systemctl restart baton-maintenance
+    eventually 'baton backup | grep restored'
+    eventually 'baton backup && baton status | grep Restorable:'
+}
+
+start_stopped_scratch_server() {
+    baton restore --until latest --backup "$(baton backup | awk '/^20/ { print $1; exit }')" >/tmp/restore
+    ask_scratch /tmp/restore SHUTDOWN
+    baton restore --continue
+    test "$(ask_scratch /tmp/restore 'SELECT COUNT(*) FROM shop.items')" = 2
+    baton restore --remove
+}
+
+# A running function holds up the exchange after the live tables have left.
+finish_interrupted_restore() {
+    sql 'DROP TABLE shop.sessions; DELETE FROM shop.items'
+    restore="baton restore --until $(last_change shop.items) --schema shop --yes"
+    sql 'CREATE FUNCTION shop.slow() RETURNS INT NO SQL RETURN SLEEP(600)'
+    sql 'SELECT shop.slow()' &
+    $restore &
+    eventually "$client --execute 'SHOW PROCESSLIST' | grep 'DROP FUNCTION'"
+    kill -KILL $!
+    sql "KILL $(sql "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'")"
+    test -z "$(sql 'SHOW TABLES FROM shop')"
+    baton switchover "$1" --yes
+    # shellcheck disable=SC2086 # The words of a command.
+    refused 'The earlier restore is finished' $restore
+    baton switchover "$(crm_node --name)" --yes
+    test "$(sql 'SELECT COUNT(*) FROM shop.items')" = 2
+    sql 'SHOW TRIGGERS FROM shop' | grep audited
+    baton restore --remove
+}
+
+keep_working_directory() {
+    install --directory --owner mysql /srv/foreign
+    refused 'users other than root' baton backup setup /srv/foreign
+    refused 'Backups continue as before' ssh "$1" baton backup setup /srv/foreign
+    eventually "baton backup && baton backup --json | grep $directory"
+    rm -r /srv/foreign
+    ssh "$1" rm -r /srv/foreign
+}
+
+report_failed_shipping() {
+    baton backup setup "$directory" --ship 'echo the vault is closed >&2; false' || true
+    eventually "baton backup | tr -s ' \n' ' ' | grep 'the vault is closed'"
+    # shellcheck disable=SC2016 # The service sets this variable.
+    baton backup setup "$directory" --ship 'test -d "$BATON_DIRECTORY/binlog"'
+    eventually 'baton status | grep Off-site'
+}
+
+on_both() {
+    sh -c "$2"
+    ssh "$1" "$2"
+}
+
+# The archive takes a transaction from the replica if the primary's copy is damaged.
+survive_stall_and_damaged_event() {
+    on_both "$1" 'systemctl stop baton-maintenance'
+    sql "INSERT INTO shop.items (id, photo) VALUES (9, CONCAT('amount', '=1000'))"
+    refused 'transactions ahead' baton restore --until latest
+    baton restore --remove
+    log=$(dirname "$(sql 'SELECT @@log_bin_basename')")/$(sql 'SHOW BINARY LOGS' | tail -1 | cut -f1)
+    printf amount=9 | dd of="$log" bs=1 seek="$(grep --text --byte-offset --only-matching amount=1000 "$log" | cut -d: -f1)" conv=notrunc
+    sql 'FLUSH BINARY LOGS'
+    on_both "$1" 'systemctl start baton-maintenance'
+    eventually "grep --recursive amount=1000 $directory/db/*/binlog"
+    baton restore --until latest >/tmp/restore
+    test "$(ask_scratch /tmp/restore 'SELECT photo FROM shop.items WHERE id = 9')" = amount=1000
+    baton restore --remove
+}
+
+go_on_without_replica() {
+    baton standby "$1" --yes
+    ssh "$1" "systemctl stop baton-maintenance && mv $directory $directory.lost"
+    baton backup verify | grep 'The backup is good'
+    baton backup now | grep "The backup on $(crm_node --name) is complete"
+    ssh "$1" "mv $directory.lost $directory && systemctl start baton-maintenance"
+    baton unstandby "$1"
+}
+
+warn_of_drift() {
+    change="/*!80000 SET GLOBAL super_read_only = OFF */; SET sql_log_bin = 0; UPDATE shop.audit SET item = -item;
+        /*!80000 SET GLOBAL super_read_only = ON */"
+    ssh "$1" "$client --execute '$change'"
+    baton backup now
+    refused shop.audit baton verify
+    eventually "grep shop.audit $directory/db/*/backups/*/backup.json"
+    ssh "$1" "$client --execute '$change'"
+    baton verify
+    refused 'than on the primary in: shop.audit' baton restore --until latest
+    baton restore --remove
+}
+
+# MariaDB only. The tool freezes while it waits for its lock, and then gets it.
+stop_hanging_backup() {
+    ssh "$1" "$client --execute 'LOCK TABLES mysql.help_topic WRITE; DO SLEEP(600)'" &
+    baton backup now >/tmp/hanging &
+    eventually "ssh $1 mariadb-admin processlist | grep 'backup lock.*BACKUP STAGE'"
+    ssh "$1" "kill -STOP \$(pidof mariadb-backup) && mariadb-admin kill \$(mariadb-admin processlist | awk '/SLEEP/ { print \$2 }')"
+    sql 'CREATE TABLE shop.blocked (id INT PRIMARY KEY)'
+    eventually "ssh $1 mariadb-show shop | grep blocked"
+    eventually "baton backup | tr -s ' \n' ' ' | grep 'its lock blocked writes'"
+    wait
+}
+
+# NODE DONOR TIMES. MariaDB only. The table has no key, so a transaction that is applied twice stops nothing.
+rebuild_from_busy_replica() {
+    sql 'CREATE TABLE app.keyless (n INT)'
+    for _ in $(seq "$3"); do
+        writers=
+        for rows in 1 1 1 1 1 1 1 1000; do
+            yes "INSERT INTO keyless SELECT seq FROM seq_1_to_$rows; DO SLEEP(0.02);" | "$client" app &
+            writers="$writers $!"
+        done
+        baton rebuild "$1" --from "$2" --discard-old --yes
+        # shellcheck disable=SC2086 # A list of process IDs.
+        kill $writers
+        count="$client --execute 'CHECKSUM TABLE app.keyless'"
+        eventually "test \"\$($count)\" = \"\$(ssh $1 \"$count\")\""
+        sql 'TRUNCATE app.keyless'
+    done
+    sql 'DROP TABLE app.keyless'
+}
