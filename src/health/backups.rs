@@ -136,6 +136,11 @@ fn safeguard_problems(settings: &BackupSettings, reports: &Reports, now: i64) ->
             found.extend(text.map(|text| Problem::on(node, text, next("baton backup now")).coded(Code::BackupFailed)));
         }
     }
+    if reports.values().any(|report| report.has_unfinished_swap) {
+        let text = "a restore has not finished exchanging its tables, so they may be missing. Unless it is still running, \
+                    run the same baton restore command again";
+        found.push(Problem::everywhere(text, None).coded(Code::BackupFailed));
+    }
     if let Some((backup, _, error)) = failed_verification(reports) {
         let time = clock::exact(backup.finished);
         let text =

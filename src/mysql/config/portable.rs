@@ -23,8 +23,9 @@ const LOCAL: [&str; 6] = [
     // What would hinder a restore.
     "innodb_read_only offline_mode read_only secure_timestamp super_read_only transaction_read_only validate_password",
 ];
-/// Suffixes of the applier's options that decide which transactions it accepts.
-const APPLIER: [&str; 4] = [
+/// Suffixes of the replication options that decide which transactions a server accepts.
+const APPLIER: [&str; 5] = [
+    "_trust_function_creators",
     "_type_conversions",
     "_exec_mode",
     "_skip_errors",
@@ -99,6 +100,17 @@ impl Setting {
         };
         let equals = if self.value.is_some() { "=" } else { "" };
         Some(format!("--loose-{name}{equals}{value}"))
+    }
+
+    /// Whether the value of a running server's variable is also valid as an option, according to `--verbose --help`.
+    pub(crate) fn is_option_in(&self, help: &str) -> bool {
+        let option = self.name.replace('_', "-");
+        match self.value.as_deref() {
+            Some("ON" | "OFF") => true,
+            // An unset variable is shown as empty.
+            Some("") => self.name == "sql_mode",
+            _ => help.contains(&format!("--{option}=")) || help.contains(&format!("--{option}[=")),
+        }
     }
 
     /// A line of an option file.

@@ -62,11 +62,24 @@ pub(crate) fn current_options(config: &Config, family: Family) -> Result<Vec<Str
             WHERE VARIABLE_SOURCE IN ('DYNAMIC', 'PERSISTED', 'COMMAND_LINE')"
         }
     };
+    let help = Command::new(daemon::binary(config)?.display().to_string()).args([
+        "--no-defaults",
+        "--datadir=/",
+        "--verbose",
+        "--help",
+    ]);
+    let help = help
+        .under(&daemon::account(config)?)
+        .run(Deadline::after(SILENCE))?
+        .stdout;
     let mut options = configured_options(config)?;
     for row in connect::local_connection(config, SILENCE)?.rows(query)? {
-        // An unset variable is shown as empty, which its option may not accept.
-        if let Some(setting) = row.get(&["setting"]).filter(|it| !it.ends_with('=')) {
-            options.extend(Setting::parse(setting).for_copy(&config.datadir));
+        if let Some(setting) = row
+            .get(&["setting"])
+            .map(Setting::parse)
+            .filter(|it| it.is_option_in(&help))
+        {
+            options.extend(setting.for_copy(&config.datadir));
         }
     }
     Ok(options)

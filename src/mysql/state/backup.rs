@@ -54,6 +54,8 @@ pub(crate) struct BackupReport {
     /// Since when its archive has no gap.
     pub(crate) archived_since: Option<i64>,
     pub(crate) has_scratch: bool,
+    /// It is the primary, and a restore has stopped while it exchanged tables.
+    pub(crate) has_unfinished_swap: bool,
     pub(crate) is_verifying: bool,
     /// Why a test restore could not be carried out. This says nothing about the backup.
     pub(crate) verify_error: Option<String>,

@@ -104,7 +104,10 @@ impl Destination {
         }
         context::note_change();
         print_problems(&primary.finish_swap()?);
-        say("The earlier restore is finished. If you meant other data or another moment, run this command again.");
+        say(
+            "The earlier restore is finished, and the previous tables are in SCHEMA_before_restore_TIME. Check events and foreign \
+             keys yourself. If you meant other data or another moment, run this command again.",
+        );
         Ok(Some(Health::Degraded))
     }
 
@@ -142,7 +145,10 @@ impl Destination {
         context::note_change();
         Installation::plan(state)?.run(scratch, state, tell)?;
         output::say_painted(Colour::Green, "This machine's server is running on the restored data.");
-        say("Set its memory sizes, and check its scheduled events. Then run baton setup here, and baton backup setup.");
+        say(
+            "Add your settings for memory, connections, TLS and logs, and check the scheduled events. \
+             Then run baton setup here, and baton backup setup.",
+        );
         Ok(Health::Fine)
     }
 }

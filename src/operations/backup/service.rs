@@ -20,7 +20,7 @@ use crate::health::backups::Reports;
 use crate::mysql::backup::archive::{Archive, Backup};
 use crate::mysql::backup::archiver::Assignment;
 use crate::mysql::backup::take::Partial;
-use crate::mysql::backup::{BackupReport, BackupSettings, MirrorRequest, directory, mirror, plan, shared};
+use crate::mysql::backup::{BackupReport, BackupSettings, MirrorRequest, copy_back, directory, mirror, plan, shared};
 use crate::mysql::state_directory;
 use crate::output;
 use crate::sys::clock;
@@ -201,6 +201,7 @@ impl Service {
                 .and_then(<[_]>::first)
                 .map(|it| it.since),
             has_scratch: SCRATCH_NAMES.iter().any(has_scratch),
+            has_unfinished_swap: context.is_primary(&context.own_name) && copy_back::is_swap_overdue(&context.resource),
             is_verifying: self.verification.is_running(),
             verify_error: self.verification.error.clone(),
             is_mirroring: self.mirror.is_running(),

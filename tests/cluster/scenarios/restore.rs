@@ -38,7 +38,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         bound: 5,
         script: &[
             CleanUp,
-            step!("create_shop; start_stopped_scratch_server"),
+            step!("create_shop; start_stopped_scratch_server; refuse_name_in_use"),
             step!("finish_interrupted_restore {replica}"),
             END,
         ],

@@ -8,13 +8,13 @@ last_change() {
 }
 
 create_shop() {
-    sql "CREATE DATABASE shop; USE shop; CREATE ROLE clerk; CREATE USER buyer@localhost;
+    sql "SET NAMES utf8mb4; CREATE DATABASE shop; USE shop; CREATE ROLE clerk; CREATE USER buyer@localhost;
         CREATE TABLE sessions (id INT PRIMARY KEY, hits INT) ENGINE = MEMORY; INSERT INTO sessions VALUES (1, 0);
-        CREATE TABLE items (id INT PRIMARY KEY, weight FLOAT, facts JSON, photo LONGBLOB);
+        CREATE TABLE items (id INT PRIMARY KEY, weight FLOAT, facts JSON, photo LONGBLOB, mood ENUM('👎', '👍') CHARSET utf8mb4);
         CREATE TABLE sales (id INT PRIMARY KEY, item INT, FOREIGN KEY (item) REFERENCES items (id) ON DELETE CASCADE);
         CREATE TABLE audit (item INT PRIMARY KEY);
         CREATE TRIGGER audited AFTER INSERT ON items FOR EACH ROW INSERT INTO audit VALUES (NEW.id);
-        INSERT INTO items VALUES (1, 123456.78, JSON_OBJECT('price', 2.50), REPEAT('x', 15000000)), (2, 52.520008, NULL, '')"
+        INSERT INTO items VALUES (1, 123456.78, JSON_OBJECT('price', 2.50), REPEAT('x', 15000000), 2), (2, 52.520008, NULL, '', 1)"
     baton backup setup "$directory"
 }
 
@@ -28,7 +28,7 @@ drop_shop() {
 bring_table_back() {
     sql 'GRANT clerk TO buyer@localhost; USE shop; UPDATE sessions SET hits = 1; UPDATE items SET weight = weight + 1;
         UPDATE sessions SET hits = 2; DROP TABLE sessions; CREATE TABLE sessions (id INT PRIMARY KEY); INSERT INTO sessions VALUES (7)'
-    items='SELECT id, weight + 0e0, facts, CRC32(photo) FROM shop.items; SHOW CREATE TABLE shop.sales; SELECT * FROM shop.sessions'
+    items='SELECT id, weight + 0e0, facts, HEX(mood), CRC32(photo) FROM shop.items; SHOW CREATE TABLE shop.sales; SELECT * FROM shop.sessions'
     before=$(sql "$items")
     sql '/*!80020 SET binlog_transaction_compression = ON */; DELETE FROM shop.items WHERE id = 2'
     gtid=$(last_change shop.items)
@@ -64,8 +64,17 @@ replace_failed_backup() {
     eventually 'baton backup && baton status | grep Restorable:'
 }
 
+refuse_name_in_use() {
+    sql 'RENAME TABLE shop.items TO shop.items_old'
+    refused 'now belongs to shop.items_old' baton restore --until "$(last_change shop.items)" --table shop.items --yes
+    sql 'RENAME TABLE shop.items_old TO shop.items'
+}
+
+# On MySQL, this variable is no valid option.
 start_stopped_scratch_server() {
+    sql "CREATE TABLE shop.texts (t TEXT, FULLTEXT KEY (t)); SET GLOBAL innodb_ft_aux_table = 'shop/texts'"
     baton restore --until latest --backup "$(baton backup | awk '/^20/ { print $1; exit }')" >/tmp/restore
+    sql 'SET GLOBAL innodb_ft_aux_table = DEFAULT'
     ask_scratch /tmp/restore SHUTDOWN
     baton restore --continue
     test "$(ask_scratch /tmp/restore 'SELECT COUNT(*) FROM shop.items')" = 2
@@ -77,13 +86,14 @@ finish_interrupted_restore() {
     sql 'DROP TABLE shop.sessions; DELETE FROM shop.items'
     restore="baton restore --until $(last_change shop.items) --schema shop --yes"
     sql 'CREATE FUNCTION shop.slow() RETURNS INT NO SQL RETURN SLEEP(600)'
-    sql 'SELECT shop.slow()' &
+    sql 'SELECT shop.slow()' >/dev/null 2>&1 &
     $restore &
     eventually "$client --execute 'SHOW PROCESSLIST' | grep 'DROP FUNCTION'"
     kill -KILL $!
     sql "KILL $(sql "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'")"
     test -z "$(sql 'SHOW TABLES FROM shop')"
     baton switchover "$1" --yes
+    eventually "baton status | tr -s ' \n' ' ' | grep 'not finished exchanging'"
     # shellcheck disable=SC2086 # The words of a command.
     refused 'The earlier restore is finished' $restore
     baton switchover "$(crm_node --name)" --yes
@@ -152,14 +162,21 @@ warn_of_drift() {
     baton restore --remove
 }
 
-# MariaDB only. The tool freezes while it waits for its lock, and then gets it.
-stop_hanging_backup() {
-    ssh "$1" "$client --execute 'LOCK TABLES mysql.help_topic WRITE; DO SLEEP(600)'" &
-    baton backup now >/tmp/hanging &
+# NODE COMMAND. The command lets mariadb-backup run. It freezes while it waits for its next lock, and then gets that.
+freeze_at_next_lock() {
+    ssh "$1" "mariadb --execute 'LOCK TABLES mysql.help_topic WRITE; DO SLEEP(600)'" >/dev/null 2>&1 &
+    eventually "ssh $1 mariadb-admin processlist | grep SLEEP"
+    ssh "$1" "$2" >/dev/null 2>&1 &
     eventually "ssh $1 mariadb-admin processlist | grep 'backup lock.*BACKUP STAGE'"
     ssh "$1" "kill -STOP \$(pidof mariadb-backup) && mariadb-admin kill \$(mariadb-admin processlist | awk '/SLEEP/ { print \$2 }')"
-    sql 'CREATE TABLE shop.blocked (id INT PRIMARY KEY)'
-    eventually "ssh $1 mariadb-show shop | grep blocked"
+}
+
+# MariaDB only. The tool's first lock blocks nothing.
+stop_hanging_backup() {
+    freeze_at_next_lock "$1" 'baton backup now'
+    freeze_at_next_lock "$1" "kill -CONT \$(pidof mariadb-backup)"
+    sql 'CREATE TABLE shop.blocked (id INT) ENGINE = MyISAM; INSERT INTO shop.blocked VALUES (1); CREATE TABLE shop.later (id INT)'
+    eventually "ssh $1 mariadb-show shop | grep later"
     eventually "baton backup | tr -s ' \n' ' ' | grep 'its lock blocked writes'"
     wait
 }
@@ -170,7 +187,7 @@ rebuild_from_busy_replica() {
     for _ in $(seq "$3"); do
         writers=
         for rows in 1 1 1 1 1 1 1 1000; do
-            yes "INSERT INTO keyless SELECT seq FROM seq_1_to_$rows; DO SLEEP(0.02);" | "$client" app &
+            yes "INSERT INTO keyless SELECT seq FROM seq_1_to_$rows; DO SLEEP(0.02 + $rows / 5000);" | timeout 200 "$client" app &
             writers="$writers $!"
         done
         baton rebuild "$1" --from "$2" --discard-old --yes

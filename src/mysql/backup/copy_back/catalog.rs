@@ -98,6 +98,18 @@ pub(super) struct Table {
     pub(super) bytes: u64,
 }
 
+impl Table {
+    /// The definitions of the columns that have a question mark among their possible or default values.
+    pub(super) fn doubtful_columns(&self) -> impl Iterator<Item = &str> {
+        self.create.lines().map(str::trim).filter(|line| {
+            let attributes = line
+                .split_once("` ")
+                .and_then(|(_, rest)| rest.split(" COMMENT '").next());
+            line.starts_with('`') && attributes.is_some_and(|it| it.contains('?'))
+        })
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Sequence,

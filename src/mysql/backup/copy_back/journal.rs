@@ -1,5 +1,7 @@
 //! Runs the steps of a swap from a replicated table, so that any later primary can finish an interrupted one.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::catalog::{ARRIVING, STAGING, quoted};
@@ -7,12 +9,16 @@ use super::{SESSION, TableName, foreign_key, require_writable};
 use crate::error::{During, Error, Result};
 use crate::mysql::connection::{Connection, Statement, quote};
 use crate::mysql::dialect::table::identifier;
+use crate::sys::deadline::Deadline;
 use crate::sys::signals::SignalGuard;
 
 /// ER_BAD_DB_ERROR and ER_NO_SUCH_TABLE.
 const MISSING: [u16; 2] = [1049, 1146];
+const LOCK_WAIT_TIMEOUT: u16 = 1205;
+const LOCK_PATIENCE: Duration = Duration::from_secs(1800);
+const LOCK_PAUSE: Duration = Duration::from_secs(30);
 /// A full disk, a shutdown, a lock wait, a deadlock, a read-only server and a killed statement say nothing about the step.
-const TRANSIENT: [u16; 8] = [1021, 1114, 1053, 1205, 1213, 1290, 1317, 1927];
+const TRANSIENT: [u16; 8] = [1021, 1114, 1053, LOCK_WAIT_TIMEOUT, 1213, 1290, 1317, 1927];
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -84,7 +90,36 @@ fn exists(primary: &mut Connection, table: &TableName) -> Result<bool> {
     Ok(!primary.rows(&query)?.is_empty())
 }
 
-pub(super) fn store(primary: &mut Connection, steps: &[Step]) -> Result<()> {
+/// Stores and runs the steps. While a transaction has a live table open, the applications get pauses between the attempts.
+pub(super) fn begin(primary: &mut Connection, steps: &[Step], tell: &dyn Fn(String)) -> Result<Vec<String>> {
+    let deadline = Deadline::after(LOCK_PATIENCE);
+    loop {
+        store(primary, steps)?;
+        let result = run(primary, Start::Fresh);
+        let is_locked = result.as_ref().is_err_and(|error| {
+            matches!(
+                error.cause(),
+                Error::Sql {
+                    code: LOCK_WAIT_TIMEOUT,
+                    ..
+                }
+            )
+        });
+        if !is_locked || deadline.expired() || !load(primary)?.is_empty() {
+            return result;
+        }
+        let oldest = primary
+            .rows("SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX ORDER BY trx_started LIMIT 1")?;
+        let session = oldest
+            .first()
+            .and_then(|row| row.get(&["id"]))
+            .map(|id| format!("; session {id} has the oldest transaction"));
+        tell(format!("a live table is in use{}", session.unwrap_or_default()));
+        deadline.pause(LOCK_PAUSE);
+    }
+}
+
+fn store(primary: &mut Connection, steps: &[Step]) -> Result<()> {
     require_writable(primary)?;
     primary.run(format!("CREATE DATABASE {STAGING}0 CHARACTER SET utf8mb4"))?;
     primary.run(format!(
@@ -121,8 +156,7 @@ pub(super) fn load(primary: &mut Connection) -> Result<Vec<(u64, Step)>> {
 
 /// Returns the errors of the steps that the server has refused.
 pub(super) fn run(primary: &mut Connection, mut start: Start) -> Result<Vec<String>> {
-    const UNFINISHED: &str =
-        "the exchange of the tables is unfinished, and nothing is lost: run the command again. It stopped at";
+    const UNFINISHED: &str = "the exchange of the tables is unfinished, and nothing is lost: remove the cause, and run the command again. It stopped at";
     let _signals = SignalGuard::new()?;
     let mut problems = Vec::new();
     for (number, step) in load(primary)? {
@@ -134,7 +168,7 @@ pub(super) fn run(primary: &mut Connection, mut start: Start) -> Result<Vec<Stri
             (Ok(()), _) => {}
             (Err(error), Step::Rename(_)) if number == 0 && !step.is_done(primary)? => {
                 require_writable(primary)?;
-                primary.run(format!("DELETE FROM {STAGING}0.steps"))?;
+                primary.run(format!("DROP DATABASE {STAGING}0"))?;
                 return Err(error).during("the live tables are unchanged, because they could not be renamed");
             }
             (Err(error @ Error::Sql { code, .. }), Step::Run(_) | Step::AddForeignKey(..) | Step::DropIfEmpty(_))

@@ -6,10 +6,12 @@
 mod catalog;
 mod foreign_key;
 mod journal;
+mod preflight;
 mod rows;
 mod swap;
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt;
 
 pub(crate) use self::catalog::Scope;
 use self::catalog::{Catalog, Kind, STAGING, Table, quoted};
@@ -17,7 +19,9 @@ use self::swap::Swap;
 use super::LONGEST;
 use super::archive::Backup;
 use super::scratch::Scratch;
+use crate::cluster::configuration::Resource;
 use crate::error::{During, Error, Result};
+use crate::mysql::config;
 use crate::mysql::connection::{Connection, quote};
 pub(crate) use crate::mysql::dialect::table::checksum::TableName;
 use crate::mysql::dialect::table::identifier;
@@ -47,6 +51,25 @@ pub(crate) struct Outcome {
     pub(crate) disabled_events: Vec<String>,
     /// What an administrator has to look at.
     pub(crate) problems: Vec<String>,
+}
+
+impl Outcome {
+    fn add(&mut self, table: &Table, copied: rows::Copied) {
+        self.tables += 1;
+        self.rows += copied.rows;
+        for column in copied.changed_columns {
+            self.problems.push(format!(
+                "the generated column {column} of {} has new values, computed in the server's time zone",
+                table.name
+            ));
+        }
+        for column in table.doubtful_columns() {
+            self.problems.push(format!(
+                "in {}, a ? may stand for a character that SHOW CREATE TABLE cannot show: {column}",
+                table.name
+            ));
+        }
+    }
 }
 
 /// A session on this node's server. A demotion ends it, and it is never opened again.
@@ -111,13 +134,10 @@ impl Primary {
         });
         let swapped = staged
             .during("the live data is unchanged")
-            .and_then(|(restored, rows)| {
+            .and_then(|(restored, outcome)| {
                 tell("exchanging the tables".to_owned());
                 before_swap();
-                Ok(Outcome {
-                    rows,
-                    ..self.swap(&restored, scope)?
-                })
+                self.swap(&restored, scope, outcome, tell)
             });
         // After a lost connection, the next restore cleans up.
         if self.has_unfinished_swap().is_ok_and(|is_unfinished| !is_unfinished) {
@@ -133,11 +153,17 @@ impl Primary {
         source: &mut Connection,
         scope: &Scope,
         tell: &dyn Fn(String),
-    ) -> Result<(Catalog, u64)> {
+    ) -> Result<(Catalog, Outcome)> {
         source.run(SESSION)?;
         rows::roll_back_prepared(source, server.family)?;
         let mut restored = Catalog::read(source, scope)?;
         scope.require_in(&restored)?;
+        for schema in restored.schemas.keys().filter(|it| !scope.has_whole(it)) {
+            preflight::require_free_names(source, &mut self.0, &restored, schema)?;
+        }
+        for table in &mut restored.tables {
+            preflight::spell_out_members(source, table)?;
+        }
         drop_staging(source)?;
         for (name, schema) in &restored.schemas {
             let create = format!("CREATE DATABASE {}", identifier(&restored.staging_schema(name)));
@@ -154,7 +180,7 @@ impl Primary {
                     .run(format!("CREATE SEQUENCE IF NOT EXISTS {}", quoted(&sequence.name)))?;
             }
         }
-        let mut rows = 0;
+        let mut outcome = Outcome::default();
         for (index, table) in restored.tables.iter().enumerate() {
             let progress = |step: &str| {
                 tell(format!(
@@ -175,13 +201,19 @@ impl Primary {
                 &restored.staged(&table.name),
                 &progress,
             );
-            rows += copied.during(format!("copying {}", table.name))?;
+            outcome.add(table, copied.during(format!("copying {}", table.name))?);
         }
         restored.move_triggers(source, swap::arriving)?;
-        Ok((restored, rows))
+        Ok((restored, outcome))
     }
 
-    fn swap(&mut self, restored: &Catalog, scope: &Scope) -> Result<Outcome> {
+    fn swap(
+        &mut self,
+        restored: &Catalog,
+        scope: &Scope,
+        mut outcome: Outcome,
+        tell: &dyn Fn(String),
+    ) -> Result<Outcome> {
         let live = &Catalog::read(&mut self.0, scope)?;
         let kept = &self.create_kept_schemas(live)?;
         let swap = Swap {
@@ -190,8 +222,8 @@ impl Primary {
             kept,
             scope,
         };
-        journal::store(&mut self.0, &swap.steps())?;
-        let mut problems = journal::run(&mut self.0, journal::Start::Fresh)?;
+        let problems = &mut outcome.problems;
+        problems.extend(journal::begin(&mut self.0, &swap.steps(), tell)?);
         for key in swap.keys_across_boundary() {
             let (child, parent) = (&key.child, &key.parent);
             match self
@@ -207,11 +239,9 @@ impl Primary {
             }
         }
         Ok(Outcome {
-            tables: restored.tables.len(),
-            rows: 0,
             kept: kept.values().cloned().collect(),
             disabled_events: swap.to_create(Kind::Event).map(|it| it.name.to_string()).collect(),
-            problems,
+            ..outcome
         })
     }
 
@@ -243,6 +273,16 @@ impl Primary {
         require_writable(&mut self.0)?;
         drop_staging(&mut self.0)
     }
+}
+
+/// Whether this node's server has had a journal for longer than an exchange of tables usually takes.
+pub(crate) fn is_swap_overdue(resource: &Resource) -> bool {
+    const USUAL_SECONDS: i64 = 30;
+    let journal = config::of(resource, "", LONGEST).map(|(_, config)| config.datadir.join(format!("{STAGING}0")));
+    journal.is_ok_and(|path| {
+        path.metadata()
+            .is_ok_and(|it| clock::unix_seconds() - it.mtime() > USUAL_SECONDS)
+    })
 }
 
 fn drop_staging(connection: &mut Connection) -> Result<()> {

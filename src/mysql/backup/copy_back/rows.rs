@@ -17,6 +17,24 @@ use crate::mysql::dialect::table::identifier;
 use crate::mysql::server::temporary::Server;
 use crate::sys::clock;
 
+/// Generated columns and CHECK constraints may depend on the time zone.
+const SERVER_TIME_ZONE: &str = "SET time_zone = DEFAULT";
+
+pub(super) struct Copied {
+    pub(super) rows: u64,
+    /// The generated columns for which the server has computed other values than it had stored.
+    pub(super) changed_columns: Vec<String>,
+}
+
+/// Quoted names.
+#[derive(Default)]
+struct Columns {
+    /// Including invisible ones, and the period of a versioned row.
+    written: Vec<String>,
+    /// Without virtual ones.
+    generated: Vec<String>,
+}
+
 /// Each event becomes a transaction, which must be small enough not to delay the applications' commits.
 pub(super) fn server_options() -> Vec<String> {
     let options = [
@@ -46,7 +64,7 @@ pub(super) fn roll_back_prepared(source: &mut Connection, family: Family) -> Res
     Ok(())
 }
 
-/// Both servers have an empty table `staged`. Returns the number of rows, once they are known to be equal.
+/// Both servers have an empty table `staged`. Fails unless the rows are equal afterwards.
 pub(super) fn copy(
     server: Server<'_>,
     source: &mut Connection,
@@ -54,8 +72,9 @@ pub(super) fn copy(
     table: &Table,
     staged: &TableName,
     progress: &dyn Fn(&str),
-) -> Result<u64> {
-    let columns = stored_columns(source, table)?;
+) -> Result<Copied> {
+    let Columns { written, generated } = columns(source, table)?;
+    let columns = written.join(", ");
     let history = if table.is_versioned { "FOR SYSTEM_TIME ALL" } else { "" };
     let select = |name: &TableName| format!("SELECT {columns} FROM {} {history}", quoted(name));
     progress("reading");
@@ -67,6 +86,8 @@ pub(super) fn copy(
         "PURGE BINARY LOGS TO {}",
         quote(&log.file_name().unwrap_or_default().to_string_lossy())
     ))?;
+    source.run(SERVER_TIME_ZONE)?;
+    primary.run(SERVER_TIME_ZONE)?;
     source.run(format!(
         "INSERT INTO {} ({columns}) {}",
         quoted(staged),
@@ -83,7 +104,17 @@ pub(super) fn copy(
         )));
     }
     primary.run(format!("ANALYZE TABLE {}", quoted(staged)))?;
-    Ok(found.0)
+    let mut changed_columns = Vec::new();
+    for column in generated {
+        let select = |name: &TableName| format!("SELECT {column} FROM {}", quoted(name));
+        if digest(source, &select(&table.name))? != digest(primary, &select(staged))? {
+            changed_columns.push(column);
+        }
+    }
+    Ok(Copied {
+        rows: found.0,
+        changed_columns,
+    })
 }
 
 fn load(server: Server<'_>, mut events: Events, primary: &mut Connection, progress: &dyn Fn(&str)) -> Result<()> {
@@ -122,23 +153,24 @@ fn digest(connection: &mut Connection, select: &str) -> Result<(u64, u64)> {
     Ok(digest)
 }
 
-/// All but the generated columns, including invisible ones and the period of a versioned row.
-fn stored_columns(source: &mut Connection, table: &Table) -> Result<String> {
+fn columns(source: &mut Connection, table: &Table) -> Result<Columns> {
     let query = format!(
-        "SELECT COLUMN_NAME, GENERATION_EXPRESSION FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = {} AND TABLE_NAME = {}",
+        "SELECT * FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = {} AND TABLE_NAME = {}",
         quote(&table.name.schema),
         quote(&table.name.name)
     );
-    let (mut columns, mut has_period) = (Vec::new(), false);
+    let (mut columns, mut has_period) = (Columns::default(), false);
     for row in source.rows(&query)? {
         let expression = row.get(&["GENERATION_EXPRESSION"]).unwrap_or_default();
         has_period |= expression == "ROW START";
         if ["", "ROW START", "ROW END"].contains(&expression) {
-            columns.push(identifier(row.text(&["COLUMN_NAME"])?));
+            columns.written.push(identifier(row.text(&["COLUMN_NAME"])?));
+        } else if row.text(&["EXTRA"])?.contains("STORED") {
+            columns.generated.push(identifier(row.text(&["COLUMN_NAME"])?));
         }
     }
     if table.is_versioned && !has_period {
-        columns.push("row_start, row_end".to_owned());
+        columns.written.push("row_start, row_end".to_owned());
     }
-    Ok(columns.join(", "))
+    Ok(columns)
 }

@@ -14,6 +14,9 @@ CREATE TABLE reviews (id INT PRIMARY KEY, body TEXT, FULLTEXT KEY (body) WITH PA
 INSERT INTO reviews VALUES (1, '数据库很好'), (2, '东京的天气');
 CREATE VIEW by_ngram AS SELECT id FROM reviews WHERE MATCH (body) AGAINST ('数据' IN BOOLEAN MODE);
 
+CREATE TABLE visits (id INT PRIMARY KEY, began TIMESTAMP, local_day DATE AS (DATE(began)) STORED);
+INSERT INTO visits (id, began) VALUES (1, '2016-03-02 01:00:00');
+
 SET sql_generate_invisible_primary_key = ON;
 CREATE TABLE imported (line VARCHAR(64)) TABLESPACE innodb_system;
 SET sql_generate_invisible_primary_key = OFF;
