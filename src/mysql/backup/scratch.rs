@@ -22,6 +22,7 @@ use crate::mysql::state::Liveness;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::{self, Lock};
+use crate::sys::process::Process;
 use crate::sys::random;
 
 /// Marks a directory as one that baton may delete, and is locked during a restore.
@@ -207,8 +208,13 @@ impl Scratch {
             let is_configured = configured
                 .filter_map(|path| path.canonicalize().ok())
                 .any(|path| path == real);
-            if is_configured || matches!(daemon::find(&data)?, Liveness::Running(server) if !server.listens_on(&socket))
-            {
+            // A server that is starting or stopping does not listen, and one that is exiting has no arguments.
+            let is_other = |server: &Process| {
+                let arguments = server.arguments();
+                arguments.iter().any(|it| !it.is_empty())
+                    && !arguments.contains(&format!("--socket={}", socket.display()))
+            };
+            if is_configured || matches!(daemon::find(&data)?, Liveness::Running(server) if is_other(&server)) {
                 return Err(Error::State(format!(
                     "{} is the data directory of another server now, so it is left alone",
                     data.display()

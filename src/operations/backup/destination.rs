@@ -119,7 +119,7 @@ impl Destination {
                 say(
                     "The restored tables are loaded beside the live ones and compared first, so each node needs room for them. \
                      Queries fail for a moment while they are exchanged. The live tables, with all writes until then, are kept in \
-                     SCHEMA_before_restore_TIME. Accounts stay as they are now.",
+                     SCHEMA_before_restore_TIME. Accounts stay as they are now, and MEMORY tables come back empty.",
                 );
             }
             Destination::NewServer => {

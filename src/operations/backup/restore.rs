@@ -179,7 +179,7 @@ impl Restore<'_> {
         for gtid in goal.stop_before.iter().chain(&goal.skip) {
             if period.backup.position.reaches(gtid) {
                 return Ok(Some(format!(
-                    "The data to start from has {gtid} already: choose an older backup with --backup."
+                    "The data to start from has {gtid} already. Start a new restore, from an older --backup if necessary."
                 )));
             }
             if search::time_of(period.segments, gtid)?.is_none() {

@@ -38,7 +38,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         bound: 5,
         script: &[
             CleanUp,
-            step!("create_shop; start_stopped_scratch_server; refuse_name_in_use"),
+            step!("create_shop; start_stopped_scratch_server; refuse_name_in_use; wait_for_reader_of_child"),
             step!("finish_interrupted_restore {replica}"),
             END,
         ],

@@ -10,7 +10,7 @@ last_change() {
 create_shop() {
     sql "SET NAMES utf8mb4; CREATE DATABASE shop; USE shop; CREATE ROLE clerk; CREATE USER buyer@localhost;
         CREATE TABLE sessions (id INT PRIMARY KEY, hits INT) ENGINE = MEMORY; INSERT INTO sessions VALUES (1, 0);
-        CREATE TABLE items (id INT PRIMARY KEY, weight FLOAT, facts JSON, photo LONGBLOB, mood ENUM('👎', '👍') CHARSET utf8mb4);
+        CREATE TABLE items (id INT AUTO_INCREMENT PRIMARY KEY, weight FLOAT, facts JSON, photo LONGBLOB, mood ENUM('👎', '👍') CHARSET utf8mb4);
         CREATE TABLE sales (id INT PRIMARY KEY, item INT, FOREIGN KEY (item) REFERENCES items (id) ON DELETE CASCADE);
         CREATE TABLE audit (item INT PRIMARY KEY);
         CREATE TRIGGER audited AFTER INSERT ON items FOR EACH ROW INSERT INTO audit VALUES (NEW.id);
@@ -32,9 +32,11 @@ bring_table_back() {
     before=$(sql "$items")
     sql '/*!80020 SET binlog_transaction_compression = ON */; DELETE FROM shop.items WHERE id = 2'
     gtid=$(last_change shop.items)
+    sql 'BEGIN; INSERT INTO shop.items (id) VALUES (20); ROLLBACK'
     ssh "$1" "baton restore --until $gtid --table shop.items --table shop.sessions --yes --json" | grep '"changed": true'
     test "$(sql "$items")" = "$before"
     test "$(sql "SELECT id FROM $(sql "SHOW DATABASES LIKE 'shop_before%'").items")" = 1
+    sql 'SHOW CREATE TABLE shop.items' | grep AUTO_INCREMENT=21
     sql 'USE shop; INSERT INTO items (id) VALUES (3); INSERT INTO sales VALUES (1, 3); DELETE FROM items WHERE id = 3'
     test "$(sql 'SELECT (SELECT COUNT(*) FROM shop.sales) = 0 AND (SELECT SUM(item) FROM shop.audit) = 6')" = 1
 }
@@ -62,6 +64,16 @@ replace_failed_backup() {
     ssh "$1" systemctl restart baton-maintenance
     eventually 'baton backup | grep restored'
     eventually 'baton backup && baton status | grep Restorable:'
+}
+
+wait_for_reader_of_child() {
+    sql 'BEGIN; SELECT * FROM shop.sales; DO SLEEP(600)' >/dev/null 2>&1 &
+    baton restore --until latest --table shop.items --yes >/tmp/restore &
+    eventually "$client --execute 'SHOW PROCESSLIST' | grep 'metadata lock'"
+    eventually "grep 'a live table is in use' /tmp/restore"
+    test "$(sql 'SELECT COUNT(*) FROM shop.items')" = 2
+    sql "KILL $(sql "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'")"
+    wait $!
 }
 
 refuse_name_in_use() {

@@ -321,8 +321,8 @@ fn disabled(event: &str) -> String {
 
 fn sequence_value(connection: &mut Connection, name: &TableName) -> Result<String> {
     let row = connection.row(&format!("SELECT * FROM {}", quoted(name)))?;
-    let values = Vec::from_iter(row.columns().map(|(_, value)| quote(value)));
-    Ok(format!("INSERT INTO {} VALUES ({})", quoted(name), values.join(", ")))
+    let (next, round) = (row.text(&["next_not_cached_value"])?, row.number(&["cycle_count"])?);
+    Ok(format!("DO SETVAL({}, {next}, 0, {round})", quoted(name)))
 }
 
 fn grants(connection: &mut Connection, keyword: &str, routine: &TableName) -> Result<Vec<String>> {

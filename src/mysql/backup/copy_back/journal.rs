@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::catalog::{ARRIVING, STAGING, quoted};
 use super::{SESSION, TableName, foreign_key, require_writable};
 use crate::error::{During, Error, Result};
-use crate::mysql::connection::{Connection, Statement, quote};
+use crate::mysql::connection::{Connection, Row, Statement, quote};
 use crate::mysql::dialect::table::identifier;
 use crate::sys::deadline::Deadline;
 use crate::sys::signals::SignalGuard;
@@ -28,6 +28,11 @@ pub(super) enum Step {
     /// Statements that prepare the session, and then one that changes something.
     Run(Vec<String>),
     AddForeignKey(TableName, String),
+    /// No `AUTO_INCREMENT` value is given out twice: other tables and other systems may know it.
+    KeepCounter {
+        from: TableName,
+        to: TableName,
+    },
     DropIfEmpty(String),
 }
 
@@ -58,6 +63,12 @@ impl Step {
             }
             Step::Run(statements) => statements.iter().try_for_each(|it| primary.run(it.as_str())),
             Step::AddForeignKey(child, statement) => foreign_key::add(primary, child, statement),
+            Step::KeepCounter { from, to } => match (counter(primary, from)?, counter(primary, to)?) {
+                (Some(live), Some(own)) if live > own => {
+                    primary.run(format!("ALTER TABLE {} AUTO_INCREMENT = {live}", quoted(to)))
+                }
+                _ => Ok(()),
+            },
             Step::DropIfEmpty(schema) => {
                 if primary
                     .rows(&format!("SHOW TABLES FROM {}", identifier(schema)))?
@@ -77,35 +88,38 @@ impl Step {
             return Ok(true);
         };
         if from.name.starts_with(ARRIVING) {
-            return Ok(!exists(primary, from)?);
+            return Ok(status(primary, from)?.is_none());
         }
-        exists(primary, to)
+        Ok(status(primary, to)?.is_some())
     }
 }
 
-fn exists(primary: &mut Connection, table: &TableName) -> Result<bool> {
+fn counter(primary: &mut Connection, table: &TableName) -> Result<Option<u64>> {
+    Ok(status(primary, table)?.and_then(|row| row.number(&["AUTO_INCREMENT"]).ok()))
+}
+
+/// None if the table does not exist.
+fn status(primary: &mut Connection, table: &TableName) -> Result<Option<Row>> {
     let (schema, name) = (quote(&table.schema), quote(&table.name));
-    let query =
-        format!("SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = {schema} AND TABLE_NAME = {name}");
-    Ok(!primary.rows(&query)?.is_empty())
+    let query = format!(
+        "SELECT AUTO_INCREMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA = {schema} AND TABLE_NAME = {name}"
+    );
+    Ok(primary.rows(&query)?.pop())
 }
 
 /// Stores and runs the steps. While a transaction has a live table open, the applications get pauses between the attempts.
-pub(super) fn begin(primary: &mut Connection, steps: &[Step], tell: &dyn Fn(String)) -> Result<Vec<String>> {
+pub(super) fn begin(
+    primary: &mut Connection,
+    steps: &[Step],
+    children: &[&TableName],
+    tell: &dyn Fn(String),
+) -> Result<Vec<String>> {
     let deadline = Deadline::after(LOCK_PATIENCE);
     loop {
-        store(primary, steps)?;
-        let result = run(primary, Start::Fresh);
-        let is_locked = result.as_ref().is_err_and(|error| {
-            matches!(
-                error.cause(),
-                Error::Sql {
-                    code: LOCK_WAIT_TIMEOUT,
-                    ..
-                }
-            )
-        });
-        if !is_locked || deadline.expired() || !load(primary)?.is_empty() {
+        let result = await_readers(primary, children)
+            .and_then(|()| store(primary, steps))
+            .and_then(|()| run(primary, Start::Fresh));
+        if !is_locked(&result) || deadline.expired() || !load(primary)?.is_empty() {
             return result;
         }
         let oldest = primary
@@ -117,6 +131,25 @@ pub(super) fn begin(primary: &mut Connection, steps: &[Step], tell: &dyn Fn(Stri
         tell(format!("a live table is in use{}", session.unwrap_or_default()));
         deadline.pause(LOCK_PAUSE);
     }
+}
+
+/// MariaDB's rename does not wait for the readers of a child table, but the change of its foreign key would, with the parent away.
+fn await_readers(primary: &mut Connection, tables: &[&TableName]) -> Result<()> {
+    for table in tables {
+        primary.run(format!("LOCK TABLES {} WRITE", quoted(table)))?;
+        primary.run("UNLOCK TABLES")?;
+    }
+    Ok(())
+}
+
+fn is_locked<T>(result: &Result<T>) -> bool {
+    matches!(
+        result.as_ref().map_err(Error::cause),
+        Err(Error::Sql {
+            code: LOCK_WAIT_TIMEOUT,
+            ..
+        })
+    )
 }
 
 fn store(primary: &mut Connection, steps: &[Step]) -> Result<()> {
@@ -158,11 +191,15 @@ pub(super) fn load(primary: &mut Connection) -> Result<Vec<(u64, Step)>> {
 pub(super) fn run(primary: &mut Connection, mut start: Start) -> Result<Vec<String>> {
     const UNFINISHED: &str = "the exchange of the tables is unfinished, and nothing is lost: remove the cause, and run the command again. It stopped at";
     let _signals = SignalGuard::new()?;
-    let mut problems = Vec::new();
+    let (mut problems, deadline) = (Vec::new(), Deadline::after(LOCK_PATIENCE));
     for (number, step) in load(primary)? {
         require_writable(primary).during(UNFINISHED)?;
         let is_done = start == Start::AfterInterruption && step.is_done(primary)?;
-        let result = if is_done { Ok(()) } else { step.run(primary) };
+        let mut result = if is_done { Ok(()) } else { step.run(primary) };
+        // Giving up after the first step would leave the tables away.
+        while is_locked(&result) && number > 0 && !deadline.expired() {
+            result = step.run(primary);
+        }
         primary.run(SESSION).during(UNFINISHED)?;
         match (result, &step) {
             (Ok(()), _) => {}
@@ -171,9 +208,8 @@ pub(super) fn run(primary: &mut Connection, mut start: Start) -> Result<Vec<Stri
                 primary.run(format!("DROP DATABASE {STAGING}0"))?;
                 return Err(error).during("the live tables are unchanged, because they could not be renamed");
             }
-            (Err(error @ Error::Sql { code, .. }), Step::Run(_) | Step::AddForeignKey(..) | Step::DropIfEmpty(_))
-                if !TRANSIENT.contains(&code) =>
-            {
+            (Err(error), Step::Rename(_)) => return Err(error).during(UNFINISHED),
+            (Err(error @ Error::Sql { code, .. }), _) if !TRANSIENT.contains(&code) => {
                 problems.push(error.to_string());
             }
             (Err(error), _) => return Err(error).during(UNFINISHED),

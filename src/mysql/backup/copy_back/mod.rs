@@ -133,7 +133,7 @@ impl Primary {
             self.stage(server, source, scope, tell)
         });
         let swapped = staged
-            .during("the live data is unchanged")
+            .during("the live data is unchanged, and the command can be repeated")
             .and_then(|(restored, outcome)| {
                 tell("exchanging the tables".to_owned());
                 before_swap();
@@ -223,7 +223,13 @@ impl Primary {
             scope,
         };
         let problems = &mut outcome.problems;
-        problems.extend(journal::begin(&mut self.0, &swap.steps(), tell)?);
+        problems.extend(journal::begin(&mut self.0, &swap.steps(), &swap.children(), tell)?);
+        for key in swap.missing_keys() {
+            problems.push(format!(
+                "{} had a foreign key to {}, and has none now",
+                key.child, key.parent
+            ));
+        }
         for key in swap.keys_across_boundary() {
             let (child, parent) = (&key.child, &key.parent);
             match self

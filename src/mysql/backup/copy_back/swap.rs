@@ -52,12 +52,8 @@ impl Swap<'_> {
     fn removal(&self) -> Vec<Step> {
         let leaving = |table: &TableName| numbered(self.live, table, "baton_leaving");
         let kept = |table: &TableName| name_in(&self.kept[&table.schema], &table.name);
-        let drop = |object: &Object| {
-            let statement = format!("DROP {} IF EXISTS {}", object.keyword, quoted(&object.name));
-            Step::Run(vec![object.session.clone(), statement])
-        };
         let mut steps = Vec::from_iter(rename(self.live, TableName::clone, leaving));
-        steps.extend(changed(self.live, self.restored, Kind::Trigger).map(drop));
+        steps.extend(changed(self.live, self.restored, Kind::Trigger).map(drop_object));
         steps.extend(rename(self.live, leaving, kept));
         for key in &self.live.foreign_keys {
             if self.live.index_of(&key.child).is_some() {
@@ -66,13 +62,33 @@ impl Swap<'_> {
                 steps.push(Step::plain(key.removal(&key.child)));
             }
         }
-        for kind in [Kind::Event, Kind::View, Kind::Routine, Kind::Sequence] {
+        for table in self
+            .live
+            .tables
+            .iter()
+            .filter(|it| self.restored.index_of(&it.name).is_some())
+        {
+            if table.create.contains(" AUTO_INCREMENT") {
+                steps.push(Step::KeepCounter {
+                    from: kept(&table.name),
+                    to: self.restored.staged(&table.name),
+                });
+            }
+        }
+        // The other views are replaced once the tables are back.
+        let is_in_the_way = |view: &&Object| self.restored.index_of(&view.name).is_some();
+        steps.extend(
+            changed(self.live, self.restored, Kind::View)
+                .filter(is_in_the_way)
+                .map(drop_object),
+        );
+        for kind in [Kind::Event, Kind::Routine, Kind::Sequence] {
             // A kept table may need a sequence that the restored ones do not.
             let stays = |it: &Object| kind == Kind::Sequence && counterpart(self.restored, it).is_none();
             steps.extend(
                 changed(self.live, self.restored, kind)
                     .filter(|it| !stays(it))
-                    .map(drop),
+                    .map(drop_object),
             );
         }
         steps
@@ -107,6 +123,8 @@ impl Swap<'_> {
             steps.push(Step::AddForeignKey(arriving(&key.child), statement));
         }
         steps.extend(rename(restored, arriving, TableName::clone));
+        let outdated = changed(self.live, restored, Kind::View).filter(|view| restored.index_of(&view.name).is_none());
+        steps.extend(outdated.map(drop_object));
         let views = in_order_of_use(self.to_create(Kind::View).collect());
         steps.extend(views.into_iter().chain(self.to_create(Kind::Event)).flat_map(create));
         steps
@@ -119,10 +137,17 @@ impl Swap<'_> {
             object.session.clone(),
             object.create.clone(),
         ])];
-        // Privileges stay as they are now.
-        let live = counterpart(self.live, object).filter(|it| it.kind == Kind::Routine);
-        for statement in &live.unwrap_or(object).state {
-            steps.push(Step::Run(vec![NO_NEW_ACCOUNTS.to_owned(), statement.clone()]));
+        let state = match (object.kind, counterpart(self.live, object), self.scope) {
+            // Privileges stay as they are now.
+            (Kind::Routine, Some(live), _) => live.state.clone(),
+            // Tables that stay may have later numbers from this sequence. The higher value counts.
+            (Kind::Sequence, Some(live), Scope::Named { .. }) if live.create == object.create => {
+                [&object.state[..], &live.state].concat()
+            }
+            _ => object.state.clone(),
+        };
+        for statement in state {
+            steps.push(Step::Run(vec![NO_NEW_ACCOUNTS.to_owned(), statement]));
         }
         steps
     }
@@ -137,6 +162,16 @@ impl Swap<'_> {
         is_replaced(&key.parent) && !is_replaced(&key.child)
     }
 
+    /// The tables that stay, and whose foreign keys are changed.
+    pub(super) fn children(&self) -> Vec<&TableName> {
+        self.live
+            .foreign_keys
+            .iter()
+            .filter(|key| self.is_incoming(key))
+            .map(|key| &key.child)
+            .collect()
+    }
+
     fn keys_to_create(&self) -> impl Iterator<Item = &ForeignKey> {
         let own = self
             .restored
@@ -144,6 +179,20 @@ impl Swap<'_> {
             .iter()
             .filter(|key| self.restored.index_of(&key.child).is_some());
         own.chain(self.live.foreign_keys.iter().filter(|key| self.is_incoming(key)))
+    }
+
+    /// The keys that referred to a restored table at that moment, and now refer to another table or are gone.
+    pub(super) fn missing_keys(&self) -> impl Iterator<Item = &ForeignKey> {
+        let is_live = |key: &ForeignKey| {
+            self.live
+                .foreign_keys
+                .iter()
+                .any(|it| it.child == key.child && it.parent == key.parent)
+        };
+        self.restored
+            .foreign_keys
+            .iter()
+            .filter(move |key| self.is_incoming(key) && !is_live(key))
     }
 
     /// The keys between rows of different moments.
@@ -157,6 +206,11 @@ impl Swap<'_> {
     }
 }
 
+fn drop_object(object: &Object) -> Step {
+    let statement = format!("DROP {} IF EXISTS {}", object.keyword, quoted(&object.name));
+    Step::Run(vec![object.session.clone(), statement])
+}
+
 fn counterpart<'a>(catalog: &'a Catalog, object: &Object) -> Option<&'a Object> {
     catalog
         .objects
@@ -168,7 +222,7 @@ fn counterpart<'a>(catalog: &'a Catalog, object: &Object) -> Option<&'a Object> 
 fn changed<'a>(own: &'a Catalog, other: &'a Catalog, kind: Kind) -> impl Iterator<Item = &'a Object> {
     let is_unchanged = |object: &Object| {
         // Dropping a package also drops its body.
-        ["EVENT", "FUNCTION", "PROCEDURE"].contains(&object.keyword.as_str())
+        ["EVENT", "FUNCTION", "PROCEDURE", "VIEW"].contains(&object.keyword.as_str())
             && counterpart(other, object).is_some_and(|it| it.create == object.create && it.session == object.session)
     };
     own.objects
