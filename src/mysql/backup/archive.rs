@@ -44,7 +44,7 @@ pub(crate) struct Backup {
     pub(crate) is_abandoned: bool,
     pub(crate) request: u64,
     pub(crate) bytes: u64,
-    pub(super) server: Product,
+    pub(crate) server: Product,
     /// The server options that the data depends on.
     pub(super) options: Vec<String>,
     /// None for a backup of release 1.0.0, which is a plain data directory with an unchecked position.
@@ -189,10 +189,6 @@ impl Backup {
     /// That of its directory.
     pub(crate) fn name(&self) -> String {
         name_of(self.finished)
-    }
-
-    pub(crate) fn client(&self) -> &'static str {
-        self.server.client()
     }
 
     pub(crate) fn has_failed(&self) -> bool {

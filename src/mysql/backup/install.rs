@@ -3,17 +3,17 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use super::LONGEST;
 use super::archive::Backup;
 use super::directory::require_room;
 use super::scratch::Scratch;
+use crate::cluster::configuration::Resource;
 use crate::error::{During, Error, Result};
-use crate::mysql::admin::provision::{self, Packaging};
-use crate::mysql::config::Config;
 use crate::mysql::config::portable::Setting;
+use crate::mysql::config::{self, Config};
 use crate::mysql::reseed::{give, local};
 use crate::mysql::server::daemon;
 use crate::mysql::state::Liveness;
-use crate::platform::distribution::Distribution;
 use crate::platform::systemd::Verb;
 use crate::sys::files;
 
@@ -31,17 +31,14 @@ pub(crate) struct Installation {
 }
 
 impl Installation {
-    pub(crate) fn plan(backup: &Backup) -> Result<Installation> {
-        let packaging = Packaging {
-            distribution: Distribution::of_this_node(),
-            family: backup.server.family,
-        };
-        let config = provision::config_of(&provision::discover()?)?;
+    /// `server` has the paths of this machine's server as parameters.
+    pub(crate) fn plan(server: &Resource, unit: &'static str, option_directory: &Path) -> Result<Installation> {
+        let (_, config) = config::of(server, "", LONGEST)?;
         daemon::check_datadir(&config, &daemon::account(&config)?)?;
         Ok(Installation {
             config,
-            unit: packaging.unit(),
-            option_file: packaging.option_directory().join("restored.cnf"),
+            unit,
+            option_file: option_directory.join("restored.cnf"),
         })
     }
 

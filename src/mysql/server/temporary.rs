@@ -34,9 +34,7 @@ const OPTIONS: [&str; 6] = [
 ];
 /// Without symbolic links, a replayed `DATA DIRECTORY` clause cannot reach the live server's files. MySQL refuses such a clause.
 /// The password policy is off, because its default settings may reject passwords that the live server has accepted.
-const MARIADB: [&str; 7] = [
-    // Generating a certificate takes seconds.
-    "--skip-ssl",
+const MARIADB: [&str; 6] = [
     "--skip-slave-start",
     "--skip-symbolic-links",
     "--strict-password-validation=OFF",
@@ -114,6 +112,8 @@ impl Server<'_> {
     fn run<T>(&self, option: &str, login: &Login, work: impl FnOnce(&mut Connection) -> Result<T>) -> Result<T> {
         let binary = daemon::binary(self.config)?.display().to_string();
         let command = Command::new(binary).args(self.arguments()?).args([option]);
+        // Generating a certificate takes seconds, and only the command-line client insists on one.
+        let command = command.args((self.family == Family::MariaDb).then_some("--skip-ssl"));
         let mut running = command.under(&daemon::account(self.config)?).tied().start()?;
         let mut connection =
             Deadline::after(START).poll("the scratch server", STEP, || match running.has_exited() {

@@ -2,15 +2,17 @@
 
 use super::input;
 use super::location::Location;
-use crate::cluster::configuration::Configuration;
+use crate::cluster::configuration::{Configuration, Resource};
 use crate::context;
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::mysql::admin::provision::{self, Packaging};
 use crate::mysql::backup::archive::Backup;
 use crate::mysql::backup::copy_back::{Outcome, Primary, Scope, TableName};
 use crate::mysql::backup::install::Installation;
 use crate::mysql::backup::scratch::Scratch;
 use crate::output::{self, Colour};
+use crate::platform::distribution::Distribution;
 
 /// The administrator's scratch server stays untouched while another one delivers data.
 pub(super) const SCRATCH_NAMES: [&str; 2] = ["scratch", "transfer"];
@@ -123,7 +125,7 @@ impl Destination {
                 );
             }
             Destination::NewServer => {
-                let plan = Installation::plan(backup)?;
+                let plan = installation(backup)?;
                 say(&format!(
                     "This REPLACES the data and the accounts in {}, and restarts {}. The present files are kept there, in \
                      .baton/before-setup-TIME. The backup's settings are written to {}.",
@@ -143,7 +145,7 @@ impl Destination {
             return Ok(print_outcome(scope, &outcome));
         }
         context::note_change();
-        Installation::plan(state)?.run(scratch, state, tell)?;
+        installation(state)?.run(scratch, state, tell)?;
         output::say_painted(Colour::Green, "This machine's server is running on the restored data.");
         say(
             "Add your settings for memory, connections, TLS and logs, and check the scheduled events. \
@@ -151,6 +153,18 @@ impl Destination {
         );
         Ok(Health::Fine)
     }
+}
+
+fn installation(backup: &Backup) -> Result<Installation> {
+    let packaging = Packaging {
+        distribution: Distribution::of_this_node(),
+        family: backup.server.family,
+    };
+    let server = Resource {
+        parameters: provision::discover()?,
+        ..Resource::default()
+    };
+    Installation::plan(&server, packaging.unit(), packaging.option_directory())
 }
 
 fn describe(scope: &Scope) -> String {

@@ -241,7 +241,7 @@ impl Restore<'_> {
         );
         output::say(&format!(
             "\nOn {node}, to look at it:\n    {} --defaults-file={file}",
-            state.client()
+            state.server.client()
         ));
         output::say(&format!(
             "When you are done:\n    baton restore --remove{}",

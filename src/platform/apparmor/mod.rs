@@ -1,11 +1,13 @@
 //! The AppArmor profile of the database server. An administrator who moves the server's files must permit the new paths there.
 
+mod rules;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub(crate) use self::rules::allow;
 use super::systemd;
-use crate::error::{Error, Result};
-use crate::sys;
+use crate::error::Result;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
@@ -59,56 +61,4 @@ pub(crate) fn reload() -> Result<()> {
         remove.run(Deadline::after(LIMIT))?;
     }
     systemd::systemctl(&["reload", UNIT], Deadline::after(LIMIT))
-}
-
-/// Adds these directories to the local part of the server's profile, if the kernel has loaded one.
-pub(crate) fn allow(directories: &[&Path]) -> Result<()> {
-    let loaded = std::fs::read_to_string("/sys/kernel/security/apparmor/profiles").unwrap_or_default();
-    if !loaded.contains("mysqld") && !loaded.contains("mariadbd") {
-        return Ok(());
-    }
-    let root = Path::new(DIRECTORY);
-    for name in PROFILES {
-        let (profile, local) = (root.join(name), root.join("local").join(name));
-        if !profile.is_file() || root.join("disable").join(name).exists() {
-            continue;
-        }
-        let mut text = sys::files::read(&local)?.unwrap_or_default();
-        for directory in directories {
-            let rule = rule_for(
-                &directory
-                    .canonicalize()
-                    .map_err(|error| Error::file("cannot read", directory, error))?,
-            );
-            if !String::from_utf8_lossy(&text).contains(&rule) {
-                text.extend(
-                    format!("\n# For the temporary servers of baton backup and baton restore.\n{rule}\n").bytes(),
-                );
-                sys::files::install(&local, &text, 0o644)?;
-            }
-        }
-        let load = Command::new("apparmor_parser").args(["--replace", &profile.display().to_string()]);
-        load.output(Deadline::after(LIMIT))?;
-    }
-    Ok(())
-}
-
-/// Any byte that could be syntax becomes `?`, which matches one byte of a name.
-fn rule_for(directory: &Path) -> String {
-    let mut rule = String::new();
-    for &byte in directory.as_os_str().as_encoded_bytes() {
-        let is_plain = byte.is_ascii_alphanumeric() || b"/._-".contains(&byte);
-        rule.push(if is_plain { byte.into() } else { '?' });
-    }
-    rule + "/{,**} rwk,"
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_directory_name_cannot_add_a_rule() {
-        assert_eq!(rule_for(Path::new("/srv/a r,\n/**")), "/srv/a?r??/??/{,**} rwk,");
-    }
 }
