@@ -2,10 +2,10 @@
 
 use super::*;
 
-/// Runs a command, and prints the most memory in kB that baton, its service, the binlog tool and the client have used meanwhile.
+/// Runs a command, and prints the most memory in kB that any process of baton has used meanwhile.
 const PEAK: &str = r#"python3 - "$@" <<'END'
 import glob, subprocess, sys, time
-names = ("baton", "mariadb", "mariadb-binlog", "mysql", "mysqlbinlog")
+names = ("baton", "exe")
 command, peak = subprocess.Popen(sys.argv[1:], stdout=sys.stderr), 0
 while command.poll() is None:
     for path in glob.glob("/proc/[0-9]*/status"):
