@@ -47,7 +47,7 @@ pub(crate) struct Outcome {
     pub(crate) rows: u64,
     /// The schemas that have what was replaced.
     pub(crate) kept: Vec<String>,
-    /// They were created anew. A replica's backup does not say whether they were enabled.
+    /// The recreated events. A replica's backup does not say whether they were enabled.
     pub(crate) disabled_events: Vec<String>,
     /// What an administrator has to look at.
     pub(crate) problems: Vec<String>,
