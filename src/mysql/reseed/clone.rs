@@ -21,6 +21,15 @@ use crate::sys::files::free_space;
 /// How long that server may take to start.
 const START: Duration = Duration::from_secs(120);
 const STEP: Duration = Duration::from_millis(500);
+/// Nothing that it writes then has to survive a crash.
+const INITIALIZE: [&str; 3] = [
+    "--initialize-insecure",
+    "--innodb-flush-log-at-trx-commit=0",
+    "--innodb-doublewrite=OFF",
+];
+/// A standstill of this many steps is a deadlock. It may block logins, so it must end before the donor's `hang_timeout`.
+const DEADLOCK_STEPS: u32 = 3;
+const ATTEMPTS: u32 = 5;
 /// An upper bound for the files of the temporary server.
 const HELPER_BYTES: u64 = 300 << 20;
 /// Holds these files instead of the data directory when that is nearly full.
@@ -75,7 +84,8 @@ pub(super) fn clone(
 fn attempt(config: &Config, from: &str, needed: u64, tell: OnProgress<'_>) -> Result<()> {
     let mut fetch_with = |helper: &Path| {
         let (socket, target) = (&helper.join("socket"), &new_data(&config.datadir));
-        fetch(config, from, &Places { helper, socket, target }, tell)
+        let donor = remote_connection(config, from, START)?;
+        fetch(config, from, donor, &Places { helper, socket, target }, tell)
     };
     if free_space(&config.datadir)? >= needed + HELPER_BYTES {
         return fetch_with(&helper_data(&config.datadir));
@@ -97,10 +107,17 @@ pub(super) struct Places<'a> {
     pub(super) target: &'a Path,
 }
 
-pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: OnProgress<'_>) -> Result<()> {
+/// `donor` is a connection to the server on `from`.
+pub(super) fn fetch(
+    config: &Config,
+    from: &str,
+    mut donor: Connection,
+    places: &Places<'_>,
+    tell: OnProgress<'_>,
+) -> Result<()> {
     let Places { helper, socket, target } = *places;
     let (binary, account) = (daemon::binary(config)?, daemon::account(config)?);
-    let settings = clone::settings(&mut remote_connection(config, from, START)?)?;
+    let settings = clone::settings(&mut donor)?;
     let server = |arguments: &[String]| {
         let datadir = format!("--datadir={}", helper.display());
         Command::new(binary.display().to_string())
@@ -109,7 +126,7 @@ pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: OnPr
             .args(arguments.to_vec())
             .under(&account)
     };
-    server(&["--initialize-insecure".to_owned()]).output(Deadline::after(START))?;
+    server(&INITIALIZE.map(str::to_owned)).output(Deadline::after(START))?;
     let mut options = clone::helper_options(socket);
     let configured = daemon::options(config)?;
     options.extend(keyring_options(&config.datadir, &configured));
@@ -120,7 +137,36 @@ pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: OnPr
         options.push(format!("--clone_max_data_bandwidth={}", config.rebuild_max_rate));
     }
     copy_keyring_configuration(config, helper)?;
-    let running = server(&options).tied().start()?;
+    for _ in 0..ATTEMPTS {
+        match transfer(config, from, &mut donor, server(&options), places, tell)? {
+            Transfer::Complete => return Ok(()),
+            Transfer::Deadlocked => {
+                let remove = Command::new("rm").args(["-rf", "--", &target.display().to_string()]);
+                remove.under(&account).output(Deadline::after(LONGEST))?;
+            }
+        }
+    }
+    Err(Error::State(format!(
+        "the clone deadlocked {ATTEMPTS} times with schema changes that {from} was applying: wait until they are over, or copy from the primary"
+    )))
+}
+
+enum Transfer {
+    Complete,
+    /// The clone was canceled, so that the donor's applier can continue.
+    Deadlocked,
+}
+
+fn transfer(
+    config: &Config,
+    from: &str,
+    donor: &mut Connection,
+    server: Command,
+    places: &Places<'_>,
+    tell: OnProgress<'_>,
+) -> Result<Transfer> {
+    let Places { socket, target, .. } = *places;
+    let running = server.tied().start()?;
     let host = config.address_of(from);
     let login = config.replication.credentials.login()?;
     let mut session = connect(socket)?;
@@ -128,17 +174,27 @@ pub(super) fn fetch(config: &Config, from: &str, places: &Places<'_>, tell: OnPr
         let cloning = scope.spawn(move || clone::fetch(&mut session, &host, config.replication.port, &login, target));
         // An early return kills the server, which ends that thread.
         let running = running;
+        let (mut standstill, mut steps, mut is_canceled) = (None, 0, false);
         while !cloning.is_finished() {
             Deadline::after(STEP).pause(STEP);
+            // The plugin resumes after a network error, so the loss of this connection must not end the clone.
+            let now = clone::standstill(donor).unwrap_or_default();
+            steps = if now == standstill { steps + 1 } else { 0 };
+            standstill = now;
+            if let Some(deadlock) = standstill.as_ref().filter(|_| steps >= DEADLOCK_STEPS) {
+                is_canceled |= donor.run(format!("KILL QUERY {}", deadlock.clone_session)).is_ok();
+            }
             // Without an answer, the bar stays where it is.
             if let Ok((done, total)) = connect(socket).and_then(|mut connection| clone::progress(&mut connection)) {
                 tell(Progress { done, total })?;
             }
         }
         running.stop(Deadline::after(START));
-        cloning
-            .join()
-            .unwrap_or_else(|_| Err(Error::State("the copy is incomplete".to_owned())))
+        match cloning.join() {
+            Ok(Err(_)) if is_canceled => Ok(Transfer::Deadlocked),
+            Ok(result) => result.map(|()| Transfer::Complete),
+            Err(_) => Err(Error::State("the copy is incomplete".to_owned())),
+        }
     })
 }
 

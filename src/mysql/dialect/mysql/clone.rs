@@ -101,3 +101,26 @@ pub(crate) fn progress(connection: &mut Connection) -> Result<(u64, u64)> {
     )?;
     Ok((row.number(&["done"])?, row.number(&["total"])?))
 }
+
+/// A donor's state in which the clone and the applier may be waiting for each other.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Standstill {
+    pub(crate) clone_session: u64,
+    gtid_executed: String,
+}
+
+/// An index build waits for the end of the clone's page copy. That waits for all prepared transactions, and on a replica, those
+/// of other workers wait for the index build to commit first. The server gives up only after five minutes.
+pub(crate) fn standstill(donor: &mut Connection) -> Result<Option<Standstill>> {
+    let rows = donor.rows(
+        "SELECT MIN(IF(PROCESSLIST_STATE = 'clone (page copy)', PROCESSLIST_ID, NULL)) AS id, @@GLOBAL.gtid_executed AS gtids \
+         FROM performance_schema.threads \
+         HAVING id IS NOT NULL AND SUM(PROCESSLIST_STATE = 'Waiting for preceding transaction to commit') \
+         AND SUM(NAME LIKE 'thread/sql/%_worker' AND PROCESSLIST_STATE LIKE 'alter%')",
+    )?;
+    let Some(row) = rows.first() else { return Ok(None) };
+    Ok(Some(Standstill {
+        clone_session: row.number(&["id"])?,
+        gtid_executed: row.text(&["gtids"])?.to_owned(),
+    }))
+}
