@@ -1,9 +1,11 @@
 //! The directories of backups and of temporary servers: who may enter them, and whether they have room.
 
-use std::fs::{DirBuilder, Permissions};
+use std::fs::{DirBuilder, File, Permissions};
 use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, lchown};
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 
@@ -18,7 +20,7 @@ use crate::sys::{files, random};
 
 /// The server's user passes through such a directory to write a backup, and can list nothing.
 pub(super) const PASSAGE: u32 = 0o711;
-const LOCAL_WORKSPACE: &str = "/var/lib/baton-work";
+pub(super) const LOCAL_WORKSPACE: &str = "/var/lib/baton-work";
 
 /// Empty if the directory does not exist.
 pub(super) fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
@@ -114,13 +116,20 @@ pub(super) fn runtime_of(directory: &Path) -> PathBuf {
     format!("/run/baton-scratch-{hash:.8}").into()
 }
 
+/// Whether the server's user can enter the directory.
+pub(super) fn is_reachable(config: &Config, directory: &Path) -> Result<bool> {
+    let test = Command::new("test").args(["-x", &directory.display().to_string()]);
+    Ok(test
+        .under(&daemon::account(config)?)
+        .run(Deadline::after(LONGEST))?
+        .status
+        .success())
+}
+
 /// Lets a temporary server work below `directory`. Returns its new runtime directory.
 pub(super) fn admit_server(config: &Config, directory: &Path) -> Result<PathBuf> {
-    let shown = directory.display().to_string();
-    let test = Command::new("test")
-        .args(["-x", &shown])
-        .under(&daemon::account(config)?);
-    if !test.run(Deadline::after(LONGEST))?.status.success() {
+    let shown = directory.display();
+    if !is_reachable(config, directory)? {
         return Err(Error::State(format!(
             "user {} cannot reach {shown}: choose another directory, or run chmod o+x on each directory above it",
             config.user
@@ -139,6 +148,23 @@ pub(super) fn create_for(config: &Config, directory: &Path) -> Result<()> {
     files::private_directory(directory)?;
     lchown(directory, Some(account.uid), Some(account.gid))
         .map_err(|error| Error::file("cannot give away", directory, error))
+}
+
+/// Syncs the directory's file system in small steps while another program writes there. Otherwise the kernel collects up to
+/// gigabytes, and commits wait for seconds while it writes them all at once.
+pub(super) fn with_steady_writeback<T>(directory: &Path, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    const INTERVAL: Duration = Duration::from_millis(100);
+    let opened = File::open(directory).map_err(|error| Error::file("cannot open", directory, error))?;
+    std::thread::scope(|scope| {
+        let (_running, finished) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            while finished.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                // The program gets its own write errors.
+                let _ = nix::unistd::syncfs(&opened);
+            }
+        });
+        work()
+    })
 }
 
 /// Gives a complete directory its name, once all of it is on disk.

@@ -75,8 +75,7 @@ pub(crate) fn receive(
     drop(listener);
     let partial = root.join(BACKUPS).join(PARTIAL);
     files::private_directory(&partial)?;
-    let unpacked = tar::Archive::new(stream).unpack(&partial);
-    unpacked.map_err(|error| Error::os(format!("receiving it from {from}"), error))?;
+    pack::extract(stream, &partial).map_err(|error| Error::os(format!("receiving it from {from}"), error))?;
     pack::check(&partial)?;
     publish(&partial, &name_of(backup.finished))
 }

@@ -57,7 +57,7 @@ impl Manifest {
             .map(|file| &file.path)
             .chain(&manifest.directories)
         {
-            if !name.components().all(|part| matches!(part, Component::Normal(_))) {
+            if !stays_inside(name) {
                 return Err(damaged(&path, format!("it lists {}", name.display())));
             }
         }
@@ -146,6 +146,28 @@ pub(super) fn unpack(backup: &Path, data: &Path, progress: &dyn Fn(u64)) -> Resu
         })?;
     }
     Ok(())
+}
+
+/// Writes the files of a backup that another node sends as a tar stream.
+pub(super) fn extract(stream: impl Read, backup: &Path) -> io::Result<()> {
+    for entry in tar::Archive::new(stream).entries()? {
+        let mut entry = entry?;
+        let name = entry.path()?.into_owned();
+        if !stays_inside(&name) {
+            return Err(io::Error::other(format!("it has the file {}", name.display())));
+        }
+        if entry.header().entry_type().is_dir() {
+            entry.unpack_in(backup)?;
+        } else {
+            io::copy(&mut entry, &mut SyncedFile::create(&backup.join(name))?)?;
+        }
+    }
+    Ok(())
+}
+
+fn stays_inside(name: &Path) -> bool {
+    name.components()
+        .all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
 /// Compares all files with the manifest.

@@ -68,6 +68,17 @@ impl Scratch {
         })
     }
 
+    /// The default place: in the directory of the backups, if a server can work there.
+    pub(crate) fn beside(resource: &Resource, backups: &Path, name: &str) -> Result<Scratch> {
+        let (_, config) = config::of(resource, "", LONGEST)?;
+        let parent = if directory::is_reachable(&config, backups)? {
+            directory::workspace(backups)
+        } else {
+            directory::LOCAL_WORKSPACE.into()
+        };
+        Scratch::at(resource, &parent.join(name))
+    }
+
     pub(crate) fn client_file(&self) -> PathBuf {
         self.directory.join(CLIENT_FILE)
     }

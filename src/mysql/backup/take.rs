@@ -87,13 +87,10 @@ pub(crate) fn take(assignment: &Assignment, request: u64) -> Result<()> {
         directory::admit_server(config, &partial.work)?,
     );
     create_for(config, &work)?;
-    local::copy(
-        config,
-        &assignment.own_name,
-        server.family,
-        &work,
-        &temporary::socket(&runtime),
-    )?;
+    let socket = &temporary::socket(&runtime);
+    directory::with_steady_writeback(&partial.work, || {
+        local::copy(config, &assignment.own_name, server.family, &work, socket)
+    })?;
     // The commit times of the transactions in it are rounded down.
     let finished = clock::unix_seconds() + 1;
     let after = connect::local(config, QUERY_TIMEOUT)?.observe()?;

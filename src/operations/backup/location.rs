@@ -9,7 +9,7 @@ use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::mysql::backup::archive::{self, Archive};
 use crate::mysql::backup::scratch::Scratch;
-use crate::mysql::backup::{BackupReport, Position, archiver, directory, shared};
+use crate::mysql::backup::{BackupReport, Position, archiver, shared};
 use crate::output;
 use crate::remote;
 use crate::sys::clock;
@@ -28,7 +28,7 @@ pub(crate) struct Options {
     /// A backup directory or a copy of one; needs no cluster [default: the cluster's, on the node that has the backup]
     #[arg(long, value_name = "DIRECTORY", value_parser = |path: &str| std::path::absolute(path))]
     from: Option<PathBuf>,
-    /// A new or empty directory for the scratch server [default: beside the backups]
+    /// A new or empty directory for the scratch server [default: beside the backups, or else in /var/lib/baton-work]
     #[arg(long, value_name = "DIRECTORY", value_parser = |path: &str| std::path::absolute(path))]
     into: Option<PathBuf>,
     /// Start from this backup, as `baton backup` names it [default: the newest that fits]
@@ -118,8 +118,10 @@ impl<'a> Location<'a> {
     pub(super) fn scratch(&self, name: &str) -> Result<Scratch> {
         let standalone = Resource::default();
         let resource = self.context.as_ref().map_or(&standalone, |it| &it.resource);
-        let default = directory::workspace(&self.directory).join(format!("{name}-{}", self.node()));
-        let mut scratch = Scratch::at(resource, self.options.into.as_deref().unwrap_or(&default))?;
+        let mut scratch = match &self.options.into {
+            Some(directory) => Scratch::at(resource, directory)?,
+            None => Scratch::beside(resource, &self.directory, &format!("{name}-{}", self.node()))?,
+        };
         for option in &self.options.server_option {
             scratch.overrides.push(format!("--{}", option.trim_start_matches('-')));
         }

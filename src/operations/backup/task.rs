@@ -13,7 +13,7 @@ use crate::mysql::backup::archiver::Assignment;
 use crate::mysql::backup::progress::Progress;
 use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::take::Partial;
-use crate::mysql::backup::{BackupEntry, MirrorRequest, directory, mirror};
+use crate::mysql::backup::{BackupEntry, MirrorRequest, mirror};
 use crate::output;
 use crate::sys::clock;
 use crate::sys::command::{Command, SAFE_PATH};
@@ -121,12 +121,12 @@ pub(super) fn verify(assignment: &Assignment, directory: &Path, shared: &Shared)
 
 /// Deletes the data of a scheduled verification that was interrupted.
 pub(super) fn remove_leftovers(assignment: &Assignment, directory: &Path) -> Result<()> {
-    let path = directory::workspace(directory).join(format!(
+    let name = format!(
         "{}-{}",
         verify::scratch_name(&assignment.resource.id),
         assignment.own_name
-    ));
-    let scratch = Scratch::at(&assignment.resource, &path)?;
+    );
+    let scratch = Scratch::beside(&assignment.resource, directory, &name)?;
     if scratch.exists() { scratch.remove() } else { Ok(()) }
 }
 
