@@ -161,8 +161,9 @@ impl Primary {
         for schema in restored.schemas.keys().filter(|it| !scope.has_whole(it)) {
             preflight::require_free_names(source, &mut self.0, &restored, schema)?;
         }
+        preflight::require_trusted_functions(source, &mut self.0, &restored, scope)?;
         for table in &mut restored.tables {
-            preflight::spell_out_members(source, table)?;
+            preflight::spell_out_values(source, table)?;
         }
         drop_staging(source)?;
         for (name, schema) in &restored.schemas {

@@ -132,8 +132,10 @@ fn load(server: Server<'_>, mut events: Events, primary: &mut Connection, progre
         if event.table_name().is_some() {
             table_maps.extend_from_slice(event.bytes());
         } else if event.row_change().is_some() {
-            require_room(&server.config.datadir, 0)?;
-            require_room(logs.parent().unwrap_or(&logs), 0)?;
+            // For the table, the binary log, and its cache.
+            let bytes = 3 * event.bytes().len() as u64;
+            require_room(&server.config.datadir, bytes)?;
+            require_room(logs.parent().unwrap_or(&logs), bytes)?;
             require_writable(primary)?;
             event.end_statement();
             primary.run("BEGIN")?;

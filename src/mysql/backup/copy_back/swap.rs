@@ -219,7 +219,7 @@ fn counterpart<'a>(catalog: &'a Catalog, object: &Object) -> Option<&'a Object> 
 }
 
 /// The objects of `own` that must be dropped or created. An unchanged event keeps its status, and a routine its privileges.
-fn changed<'a>(own: &'a Catalog, other: &'a Catalog, kind: Kind) -> impl Iterator<Item = &'a Object> {
+pub(super) fn changed<'a>(own: &'a Catalog, other: &'a Catalog, kind: Kind) -> impl Iterator<Item = &'a Object> {
     let is_unchanged = |object: &Object| {
         // Dropping a package also drops its body.
         ["EVENT", "FUNCTION", "PROCEDURE", "VIEW"].contains(&object.keyword.as_str())
