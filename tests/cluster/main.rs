@@ -3,6 +3,7 @@
 //! Each scenario is a test on every cluster that it declares. `demo`, `bench` and `soak` run the same scenarios for other purposes.
 //! docs/testing.md has the commands.
 
+mod backup_cost;
 mod baseline;
 mod bench;
 mod by_example;
@@ -63,6 +64,10 @@ fn run(screen: &Screen, options: &Options) -> Result<bool> {
         Purpose::Restores => {
             let outcome = restores::run(screen, &lab, options.workload(&lab), options.repeat);
             outcome.inspect_err(|problem| screen.say(problem)).is_ok()
+        }
+        Purpose::BackupCost => {
+            let outcome = backup_cost::run(screen, &lab, options.workload(&lab));
+            outcome.inspect_err(|problem| screen.say(problem)) == Ok(true)
         }
         Purpose::Production => {
             let outcome = production::run(screen, &lab, options.workload(&lab));

@@ -22,10 +22,12 @@ pub(crate) enum Purpose {
     Production,
     /// Take backups of the production workload between failovers, and compare what they restore
     Restores,
+    /// Measure a backup and a restore of the production workload, at --megabytes and at a tenth of that
+    BackupCost,
 }
 
 impl Purpose {
-    pub(crate) const WORDS: [&str; 5] = ["demo", "bench", "soak", "production", "restores"];
+    pub(crate) const WORDS: [&str; 6] = ["demo", "bench", "soak", "production", "restores", "backup-cost"];
 }
 
 /// Runs scenarios in the lab that LAB_NAME, LAB_SUBNET, LAB_FLAVOUR and LAB_SIZE describe.

@@ -6,7 +6,7 @@ use lab::Fault::Kill;
 use lab::family::both;
 use lab::production::Workload;
 use lab::screen::Screen;
-use lab::{Lab, Node, Result};
+use lab::{Lab, Node, Random, Result};
 
 use crate::fixture::Fixture;
 use crate::restores::{BACKUP, Moment};
@@ -16,7 +16,8 @@ use crate::script::Step::{self, Baton, Expect, Hit, Measure, Pause, Resume, Shel
 use crate::script::Who::{Primary, Replica};
 
 /// After a large transaction, the primary may have fallen back to asynchronous replication for a moment.
-const FAILOVER_IS_SAFE: Step = Expect(Prints(Primary, "baton status", &[both("A failover now loses nothing")]));
+pub(crate) const FAILOVER_IS_SAFE: Step =
+    Expect(Prints(Primary, "baton status", &[both("A failover now loses nothing")]));
 /// Opening the MEMORY table on the rebuilt replica would log an errant transaction there.
 const VERIFY: Step = Shell(
     Primary,
@@ -39,7 +40,7 @@ pub(crate) const fn stage(name: &'static str, story: &'static str, script: &'sta
     }
 }
 
-pub(crate) static CRASH: Scenario = stage(
+static CRASH: Scenario = stage(
     "production-crash",
     "SIGKILL to the primary's server",
     &[
@@ -81,7 +82,7 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, workload: Workload) -> Result<()> 
     // The servers are compared after each stage, because the rebuild would hide an earlier difference.
     fixture.check(&BACKUP)?;
     fixture.check(&CRASH)?;
-    let moment = Moment::now(&fixture)?;
+    let moment = Moment::at_random(&fixture, &mut Random::new(workload.seed))?;
     fixture.check(&SWITCHOVER)?;
     fixture.check(&REBUILD)?;
     fixture.summarize_workload(began)?;

@@ -1,19 +1,21 @@
-//! Takes backups under the production workload, and compares what they restore with what the primary had at that moment.
+//! Takes backups under the production workload, and compares what they restore with what a live server had at that moment.
 
 use std::time::{Duration, Instant};
 
+use lab::Fault::Kill;
 use lab::contents::{Contents, Scope};
-use lab::family::{Family, both};
+use lab::family::{Family, POSITION, both};
 use lab::production::Workload;
-use lab::screen::Screen;
-use lab::sql::{self, Account};
-use lab::{Lab, Node, Result, verify};
+use lab::screen::{Screen, pause};
+use lab::sql::{self, Account, Endpoint};
+use lab::{Lab, Node, Random, Result, verify};
 use mysql::{Conn, OptsBuilder};
 
 use crate::fixture::Fixture;
-use crate::production::{CRASH, stage};
+use crate::production::{FAILOVER_IS_SAFE, stage};
 use crate::scenarios::Scenario;
-use crate::script::Step::{Measure, Shell};
+use crate::script::Expect::{NewPrimary, Whole};
+use crate::script::Step::{self, CleanUp, Expect, Hit, Measure, Pause, Shell};
 use crate::script::Who::Primary;
 
 const SCHEMAS: [&str; 2] = ["store", "größe-2016"];
@@ -23,16 +25,41 @@ const BAD_MIGRATION: &str =
     ALTER TABLE store.orders DROP COLUMN note; CREATE TABLE store.migrated (id INT PRIMARY KEY);
     CREATE DATABASE migration; CREATE TABLE migration.log (id INT PRIMARY KEY)";
 
+const BACK_UP: Step = Shell(Primary, both("baton backup setup /srv/backups/baton --verify-hours 0"));
+
 pub(crate) static BACKUP: Scenario = stage(
     "production-backup",
     "the replica takes a backup, and the primary fetches a copy",
+    &[Measure, BACK_UP],
+);
+static CRASH_UNDER_LOAD: Scenario = stage(
+    "backup-and-crash-under-load",
+    "after a backup, the primary crashes in the middle of its commits",
     &[
-        Measure,
-        Shell(Primary, both("baton backup setup /var/backups/baton --verify-hours 0")),
+        BACK_UP,
+        CleanUp,
+        FAILOVER_IS_SAFE,
+        Hit(Primary, Kill),
+        Expect(NewPrimary),
+        Pause,
+        Expect(Whole),
+    ],
+);
+static CRASH_BETWEEN_COMMITS: Scenario = stage(
+    "backup-and-crash-between-commits",
+    "the same without an unreplicated transaction, so that the server rejoins quickly",
+    &[
+        BACK_UP,
+        CleanUp,
+        Pause,
+        FAILOVER_IS_SAFE,
+        Hit(Primary, Kill),
+        Expect(NewPrimary),
+        Expect(Whole),
     ],
 );
 
-/// The data at the arbitrary point at which the clients were stopped.
+/// The data just before a transaction.
 pub(crate) struct Moment {
     /// That of the next transaction.
     gtid: String,
@@ -41,25 +68,26 @@ pub(crate) struct Moment {
 }
 
 impl Moment {
-    pub(crate) fn now(fixture: &Fixture) -> Result<Moment> {
+    /// Stops the replica's applier at a random time while the clients write, and reads the data there.
+    pub(crate) fn at_random(fixture: &Fixture, random: &mut Random) -> Result<Moment> {
         let (lab, primary) = (fixture.lab, fixture.whole()?);
-        let mut server = sql::visit(lab, primary, Account::Administrator)?;
-        let [remember, added] = match lab.family() {
-            Family::MariaDb => ["DO 0", "SELECT @@last_gtid"],
-            Family::MySql => [
-                "SET @before = @@gtid_executed",
-                "SELECT GTID_SUBTRACT(@@gtid_executed, @before)",
-            ],
+        let replica = primary.next_of(lab.shape().nodes);
+        let application = fixture.application.as_ref().ok_or("there is no workload")?;
+        let run_on = |node, statements| sql::run(&mut sql::visit(lab, node, Account::Administrator)?, node, statements);
+        let clients = application.start(&Endpoint::at(&lab.vip()));
+        pause(Duration::from_millis(random.below(4000) as u64));
+        run_on(replica, "STOP REPLICA SQL_THREAD")?;
+        run_on(primary, "CREATE DATABASE too_late; DROP DATABASE too_late")?;
+        drop(clients);
+        let moment = Moment {
+            gtid: first_missing(lab, primary, replica)?,
+            contents: read(lab, replica, Scope::Server)?,
+            schemas: read_schemas(lab, replica)?,
         };
-        let (contents, schemas) = (read(lab, primary, Scope::Server)?, read_schemas(lab, primary)?);
-        sql::run(&mut server, primary, &format!("{remember}; CREATE DATABASE too_late"))?;
-        let gtid = sql::ask(&mut server, primary, added)?;
-        sql::run(&mut server, primary, "DROP DATABASE too_late")?;
-        Ok(Moment {
-            gtid,
-            contents,
-            schemas,
-        })
+        run_on(replica, "START REPLICA SQL_THREAD")?;
+        fixture.await_idle_workload(CATCH_UP)?;
+        fixture.whole()?;
+        Ok(moment)
     }
 
     /// Restores it from the files of this node alone.
@@ -67,20 +95,12 @@ impl Moment {
         let (lab, began) = (fixture.lab, Instant::now());
         lab.shell(
             node,
-            &format!("baton restore --from /var/backups/baton --until {}", self.gtid),
+            &format!("baton restore --from /srv/backups/baton --until {}", self.gtid),
         )?;
         fixture
             .screen
             .say(&format!("restored {} on {node} in {:.0?}", self.gtid, began.elapsed()));
-        let client = lab.shell(node, "cat /var/backups/baton/scratch-*/client.cnf")?;
-        let value = |name| client.lines().find_map(|line| line.strip_prefix(name));
-        let socket = format!("/proc/{}/root{}", lab.init(node)?, value("socket=").unwrap_or_default());
-        let options = OptsBuilder::new()
-            .socket(Some(socket))
-            .user(value("user="))
-            .pass(value("password="));
-        let scratch = Conn::new(options).map_err(|error| error.to_string())?;
-        let restored = Contents::read(scratch, lab.family(), Scope::Server)?;
+        let restored = Contents::read(connect_to_scratch(lab, node)?, lab.family(), Scope::Server)?;
         restored
             .without_account("baton_restore")
             .require_equal(&self.contents)?;
@@ -120,6 +140,29 @@ impl Moment {
     }
 }
 
+/// The GTID of the primary's first transaction that the replica has not applied.
+fn first_missing(lab: &Lab, primary: Node, replica: Node) -> Result<String> {
+    let ask = |node, query: &str| sql::ask::<String>(&mut sql::visit(lab, node, Account::Administrator)?, node, query);
+    let applied = ask(replica, POSITION.of(lab.family()))?;
+    let query = match lab.family() {
+        Family::MariaDb => format!("SELECT CONCAT_WS('-', 0, @@server_id, SUBSTRING_INDEX('{applied}', '-', -1) + 1)"),
+        // A UUID has four hyphens.
+        Family::MySql => format!("SELECT SUBSTRING_INDEX(GTID_SUBTRACT(@@gtid_executed, '{applied}'), '-', 5)"),
+    };
+    ask(primary, &query)
+}
+
+pub(crate) fn connect_to_scratch(lab: &Lab, node: Node) -> Result<Conn> {
+    let client = lab.shell(node, "cat /srv/backups/baton/scratch-*/client.cnf")?;
+    let value = |name| client.lines().find_map(|line| line.strip_prefix(name));
+    let socket = format!("/proc/{}/root{}", lab.init(node)?, value("socket=").unwrap_or_default());
+    let options = OptsBuilder::new()
+        .socket(Some(socket))
+        .user(value("user="))
+        .pass(value("password="));
+    Conn::new(options).map_err(|error| error.to_string())
+}
+
 fn read(lab: &Lab, node: Node, scope: Scope) -> Result<Contents> {
     Contents::read(sql::visit(lab, node, Account::Administrator)?, lab.family(), scope)
 }
@@ -134,11 +177,15 @@ fn read_schemas(lab: &Lab, node: Node) -> Result<Vec<Contents>> {
 /// Each round is a backup, a failover and a restore.
 pub(crate) fn run(screen: &Screen, lab: &Lab, workload: Workload, rounds: u8) -> Result<()> {
     let mut fixture = Fixture::in_production(screen, lab, workload)?;
-    for _ in 0..rounds {
-        fixture.check(&BACKUP)?;
-        fixture.check(&CRASH)?;
-        Moment::now(&fixture)?.restore_on(&fixture, Node::FIRST)?;
+    let random = &mut Random::new(workload.seed);
+    for round in 0..rounds {
+        fixture.check(if round % 5 == 0 {
+            &CRASH_UNDER_LOAD
+        } else {
+            &CRASH_BETWEEN_COMMITS
+        })?;
+        Moment::at_random(&fixture, random)?.restore_on(&fixture, Node::FIRST)?;
     }
-    Moment::now(&fixture)?.rewind_after_bad_migration(&fixture)?;
-    Moment::now(&fixture)?.restore_on(&fixture, Node::FIRST)
+    Moment::at_random(&fixture, random)?.rewind_after_bad_migration(&fixture)?;
+    Moment::at_random(&fixture, random)?.restore_on(&fixture, Node::FIRST)
 }

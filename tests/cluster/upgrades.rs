@@ -64,9 +64,9 @@ const NO_THROTTLING: &str = "crm_attribute --name load-threshold --update 10000%
 /// Only a backup of release 1.0.0 has the directory `data`.
 const RESTORE_OLD_BACKUP: &str = r#"set -ex
     rows="$(command -v mariadb || command -v mysql) \$login --execute 'CHECKSUM TABLE app.writes'"
-    for node in n1 n2; do old=$(ssh $node 'ls -d /var/backups/baton/db/*/backups/*/data') && break; done
+    for node in n1 n2; do old=$(ssh $node 'ls -d /srv/backups/baton/db/*/backups/*/data') && break; done
     ssh $node baton restore --until latest --backup ${old%/data}
-    test "$(ssh $node "login=--defaults-file=/var/backups/baton/scratch-$node/client.cnf; $rows")" = "$(sh -c "$rows")""#;
+    test "$(ssh $node "login=--defaults-file=/srv/backups/baton/scratch-$node/client.cnf; $rows")" = "$(sh -c "$rows")""#;
 const INSTALL_PACKAGE: &str = "cat >/root/baton.deb && dpkg --force-confnew --install /root/baton.deb";
 
 fn set_up_by<'a>(commit: &str, screen: &'a Screen, lab: &'a Lab) -> Result<Fixture<'a>> {
@@ -92,7 +92,7 @@ fn set_up_by<'a>(commit: &str, screen: &'a Screen, lab: &'a Lab) -> Result<Fixtu
 pub(crate) fn from_1_0(screen: &Screen, lab: &Lab) -> Result<()> {
     let mut fixture = set_up_by(VERSION_1_0, screen, lab)?;
     assert!(fixture.heals_itself);
-    lab.shell(Node::FIRST, "baton backup setup /var/backups/baton")?;
+    lab.shell(Node::FIRST, "baton backup setup /srv/backups/baton")?;
     fixture.check(scenarios::named("upgrade-between-failovers")?)?;
     lab.shell(Node::FIRST, RESTORE_OLD_BACKUP).map(drop)
 }

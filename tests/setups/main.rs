@@ -11,7 +11,6 @@
 )]
 
 mod addresses;
-mod backup_cost;
 mod client;
 mod cloud;
 mod data;

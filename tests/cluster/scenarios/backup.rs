@@ -18,7 +18,7 @@ macro_rules! step {
     };
 }
 
-const SET_UP: Step = Baton(Primary, "backup setup /var/backups/baton");
+const SET_UP: Step = Baton(Primary, "backup setup /srv/backups/baton");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -53,7 +53,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(
                 Primary,
                 both(
-                    "cd /var/lib/baton/db/archive && for log in */uncommitted-* /var/backups/baton/db/*/binlog/*.discarded-*; do \
+                    "cd /var/lib/baton/db/archive && for log in */uncommitted-* /srv/backups/baton/db/*/binlog/*.discarded-*; do \
                      $(command -v mariadb-binlog || command -v mysqlbinlog) $log; done | grep -c 'TABLE app.never' | grep -vx '[01]'",
                 ),
             ),

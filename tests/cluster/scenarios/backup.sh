@@ -3,7 +3,8 @@
 # The steps of backup.rs, each a function that runs on a node.
 set -eux
 client=$(basename "$(command -v mariadb || command -v mysql)")
-directory=/var/backups/baton
+# /srv is a volume. A container's own file system may be slow enough to stall its server.
+directory=/srv/backups/baton
 
 sql() {
     "$client" --skip-column-names --execute "$1"
@@ -120,16 +121,16 @@ survive_trouble() {
     done
     sql_on_primary 'CREATE DATABASE third; DROP DATABASE third'
     baton restore --list third >/dev/null
-    cp --archive $directory /var/backups/copy
-    file=$(grep --files-with-matches 'DATABASE second' /var/backups/copy/db/*/binlog/*.bin)
+    cp --archive $directory /srv/backups/copy
+    file=$(grep --files-with-matches 'DATABASE second' /srv/backups/copy/db/*/binlog/*.bin)
     printf damage | dd of="$file" bs=1 seek=400 conv=notrunc
-    refused "$file is damaged at byte" baton backup verify --from /var/backups/copy
-    rm -r /var/backups/copy/db/*/backups/*/compressed/app
-    refused 'damaged or incomplete' baton backup verify --from /var/backups/copy
-    refused 'compressed/app/' baton restore --from /var/backups/copy --until latest
+    refused "$file is damaged at byte" baton backup verify --from /srv/backups/copy
+    rm -r /srv/backups/copy/db/*/backups/*/compressed/app
+    refused 'damaged or incomplete' baton backup verify --from /srv/backups/copy
+    refused 'compressed/app/' baton restore --from /srv/backups/copy --until latest
     rm "$file"
-    refused 'the binary logs have a gap from' baton restore --from /var/backups/copy --until latest
-    rm -r /var/backups/copy
+    refused 'the binary logs have a gap from' baton restore --from /srv/backups/copy --until latest
+    rm -r /srv/backups/copy
 }
 
 # FIELD DAYS FILE
@@ -204,6 +205,6 @@ stop_backups() {
     baton backup stop --yes
     while attrd_updater --name baton-db-backup --query --all --private 2>&1 | grep request; do sleep 0.5; done
     for node in $(crm_node --partition); do
-        ssh "$node" 'if mountpoint -q /mnt/small; then umount /mnt/small; fi; rm -rf /mnt/small /var/backups/baton'
+        ssh "$node" 'if mountpoint -q /mnt/small; then umount /mnt/small; fi; rm -rf /mnt/small /srv/backups/baton'
     done
 }

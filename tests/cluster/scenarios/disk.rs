@@ -19,7 +19,7 @@ pub(super) const ONTO_SMALL_DISK: Words = both(
      cp --archive /var/lib/mysql/. /mnt/ && mount --bind /mnt /var/lib/mysql",
 );
 /// Room for what the clients write before the fault.
-const ENLARGE_DISK: Words =
+pub(super) const ENLARGE_DISK: Words =
     both("mount -o remount,size=$(($(df --block-size=1M --output=size /mnt | tail -1) + 400))m /mnt");
 const FILL_DISK: Words = both("cat /dev/zero >/var/lib/mysql/filler || test -s /var/lib/mysql/filler");
 const MAKE_ROOM: Words = both("rm /var/lib/mysql/filler");

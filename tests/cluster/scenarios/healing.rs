@@ -25,8 +25,8 @@ const CRASH_WITH_TAIL: Words = both(
     until $client -Ne "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'" | grep -q '[1-9]'; do sleep 0.1; done
     sleep 0.5
     # With backups, the archive must have the schema change too. It counts as complete at the next heartbeat.
-    if test -d /var/backups/baton && grep -q never_committed "$(ls /var/lib/mysql/binlog.*[0-9] | tail -1)"; then
-        until grep -q never_committed /var/backups/baton/db/*/binlog/*.bin; do sleep 0.1; done
+    if test -d /srv/backups/baton && grep -q never_committed "$(ls /var/lib/mysql/binlog.*[0-9] | tail -1)"; then
+        until grep -q never_committed /srv/backups/baton/db/*/binlog/*.bin; do sleep 0.1; done
         sleep 1.5
     fi
     pkill -KILL --exact 'mariadbd|mysqld'

@@ -10,7 +10,8 @@ last_change() {
 create_shop() {
     sql "SET NAMES utf8mb4; CREATE DATABASE shop; USE shop; CREATE ROLE clerk; CREATE USER buyer@localhost;
         CREATE TABLE sessions (id INT PRIMARY KEY, hits INT) ENGINE = MEMORY; INSERT INTO sessions VALUES (1, 0);
-        CREATE TABLE items (id INT AUTO_INCREMENT PRIMARY KEY, weight FLOAT, facts JSON, photo LONGBLOB, mood ENUM('👎', '👍') CHARSET utf8mb4);
+        CREATE TABLE items (id INT AUTO_INCREMENT PRIMARY KEY, weight FLOAT, facts JSON, photo LONGBLOB,
+            mood ENUM('👎', '👍') CHARSET utf8mb4 DEFAULT '👍');
         CREATE TABLE sales (id INT PRIMARY KEY, item INT, FOREIGN KEY (item) REFERENCES items (id) ON DELETE CASCADE);
         CREATE TABLE audit (item INT PRIMARY KEY);
         CREATE TRIGGER audited AFTER INSERT ON items FOR EACH ROW INSERT INTO audit VALUES (NEW.id);
@@ -28,7 +29,8 @@ drop_shop() {
 bring_table_back() {
     sql 'GRANT clerk TO buyer@localhost; USE shop; UPDATE sessions SET hits = 1; UPDATE items SET weight = weight + 1;
         UPDATE sessions SET hits = 2; DROP TABLE sessions; CREATE TABLE sessions (id INT PRIMARY KEY); INSERT INTO sessions VALUES (7)'
-    items='SELECT id, weight + 0e0, facts, HEX(mood), CRC32(photo) FROM shop.items; SHOW CREATE TABLE shop.sales; SELECT * FROM shop.sessions'
+    items='SELECT id, weight + 0e0, facts, HEX(mood), HEX(DEFAULT(mood)), CRC32(photo) FROM shop.items;
+        SHOW CREATE TABLE shop.sales; SELECT * FROM shop.sessions'
     before=$(sql "$items")
     sql '/*!80020 SET binlog_transaction_compression = ON */; DELETE FROM shop.items WHERE id = 2'
     gtid=$(last_change shop.items)
@@ -114,6 +116,61 @@ finish_interrupted_restore() {
     baton restore --remove
 }
 
+# REPLICA VALUE
+trust_functions() {
+    on_both "$1" "$client --execute 'SET GLOBAL log_bin_trust_function_creators = $2'"
+}
+
+keep_function_that_cannot_be_replaced() {
+    trusted=$(sql 'SELECT @@log_bin_trust_function_creators')
+    trust_functions "$1" 1
+    sql 'CREATE FUNCTION shop.rate() RETURNS INT RETURN 1; DELETE FROM shop.audit LIMIT 1'
+    set -- "$1" "baton restore --until $(last_change shop.audit) --schema shop --yes"
+    sql 'DROP FUNCTION shop.rate; CREATE FUNCTION shop.rate() RETURNS INT NO SQL RETURN 2'
+    eventually "ssh $1 \"$client --execute 'SELECT shop.rate()'\" | grep -x 2"
+    trust_functions "$1" 0
+    refused 'SET GLOBAL log_bin_trust_function_creators' sh -c "$2"
+    test "$(sql 'SELECT shop.rate()')" = 2
+    trust_functions "$1" 1
+    $2
+    eventually "ssh $1 \"$client --execute 'SELECT shop.rate()'\" | grep -x 1"
+    trust_functions "$1" "$trusted"
+}
+
+# The row event of the update has the value twice, in 1,000 MB.
+replay_largest_event() {
+    packet=$(sql 'SELECT @@max_allowed_packet')
+    sql 'SET GLOBAL max_allowed_packet = 1073741824'
+    sql "INSERT INTO shop.items (id, photo) VALUES (5, REPEAT('x', 500000000)); UPDATE shop.items SET weight = 5 WHERE id = 5"
+    sql "SET GLOBAL max_allowed_packet = $packet"
+    sql 'TRUNCATE shop.audit'
+    timeout 300 sh -c 'until baton restore --list shop.audit | grep TRUNCATE; do sleep 2; done'
+    baton restore --until latest >/tmp/restore
+    test "$(ask_scratch /tmp/restore 'SELECT weight + LENGTH(photo) FROM shop.items WHERE id = 5')" = 500000005
+    baton restore --remove
+}
+
+# MariaDB only.
+list_compressed_statement() {
+    sql 'SET GLOBAL log_bin_compress = ON'
+    sql "ALTER TABLE shop.audit COMMENT '$(seq --separator ' ' 200)'"
+    sql 'SET GLOBAL log_bin_compress = OFF'
+    baton restore --list shop.audit | grep 'ALTER TABLE shop.audit'
+}
+
+# On the primary, whose data is on a small disk. There is room for the reserve, but not for a copy of the table.
+survive_full_disk_in_copy_back() {
+    sql 'DELETE FROM shop.items WHERE id = 2'
+    restore="baton restore --until $(last_change shop.items) --table shop.items --yes"
+    fallocate --length "$(df --output=avail,size /var/lib/mysql | awk 'NR == 2 { print int($1 - $2 / 20) - 5000 }')K" /var/lib/mysql/filler
+    refused 'the live data is unchanged' sh -c "$restore"
+    test "$(sql 'SELECT COUNT(*) FROM shop.items')" = 1
+    test -z "$(sql "SHOW DATABASES LIKE 'baton_staging%'")"
+    rm /var/lib/mysql/filler
+    $restore
+    test "$(sql 'SELECT COUNT(*) FROM shop.items')" = 2
+}
+
 keep_working_directory() {
     install --directory --owner mysql /srv/foreign
     refused 'users other than root' baton backup setup /srv/foreign
@@ -191,6 +248,26 @@ stop_hanging_backup() {
     eventually "ssh $1 mariadb-show shop | grep later"
     eventually "baton backup | tr -s ' \n' ' ' | grep 'its lock blocked writes'"
     wait
+}
+
+# MySQL only. The schema changes end once they have deadlocked a clone, and baton has canceled that.
+back_up_during_index_builds() {
+    sql 'CREATE TABLE app.indexed (id SERIAL) SELECT COLLATION_NAME AS name FROM information_schema.COLLATIONS'
+    ask="ssh $1 mysqladmin extended-status | grep Com_kill | tr -dc 0-9"
+    kills=$(sh -c "$ask")
+    server=$(ssh "$1" pgrep --oldest --exact mysqld)
+    yes 'CREATE INDEX by_name ON indexed (name); DROP INDEX by_name ON indexed;' | timeout 400 mysql app &
+    changes=$!
+    yes 'CREATE USER passing; DROP USER passing;' | timeout 400 mysql &
+    changes="$changes $!"
+    timeout 400 sh -c "while $ask | grep -qx $kills; do sleep 1; done; kill $changes" &
+    while test "$(sh -c "$ask")" = "$kills" && kill -0 $!; do
+        baton backup setup "$directory" | grep "The backup on $1 is complete"
+    done
+    wait $!
+    ssh "$1" kill -0 "$server"
+    sql 'DROP TABLE app.indexed; DROP USER IF EXISTS passing'
+    baton backup verify
 }
 
 # NODE DONOR TIMES. MariaDB only. The table has no key, so a transaction that is applied twice stops nothing.
