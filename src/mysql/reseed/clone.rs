@@ -18,8 +18,9 @@ use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::free_space;
 
-/// How long that server may take to start.
-const START: Duration = Duration::from_secs(120);
+/// How long that server may take to initialize or start. For a backup it has a low priority, and the machine may be saturated.
+const START: Duration = Duration::from_secs(3600);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const STEP: Duration = Duration::from_millis(500);
 /// Nothing that it writes then has to survive a crash.
 const INITIALIZE: [&str; 3] = [
@@ -84,7 +85,7 @@ pub(super) fn clone(
 fn attempt(config: &Config, from: &str, needed: u64, tell: OnProgress<'_>) -> Result<()> {
     let mut fetch_with = |helper: &Path| {
         let (socket, target) = (&helper.join("socket"), &new_data(&config.datadir));
-        let donor = remote_connection(config, from, START)?;
+        let donor = remote_connection(config, from, TIMEOUT)?;
         fetch(config, from, donor, &Places { helper, socket, target }, tell)
     };
     if free_space(&config.datadir)? >= needed + HELPER_BYTES {
@@ -166,10 +167,15 @@ fn transfer(
     tell: OnProgress<'_>,
 ) -> Result<Transfer> {
     let Places { socket, target, .. } = *places;
-    let running = server.tied().start()?;
+    let mut running = server.tied().start()?;
     let host = config.address_of(from);
     let login = config.replication.credentials.login()?;
-    let mut session = connect(socket)?;
+    let mut session = Deadline::after(START).poll("startup of a temporary server for the clone", STEP, || {
+        if running.has_exited() {
+            return Err(Error::State("the temporary server for the clone exited during its startup: check the free memory and the keyring options".to_owned()));
+        }
+        Ok(connect(socket).ok())
+    })?;
     std::thread::scope(|scope| {
         let cloning = scope.spawn(move || clone::fetch(&mut session, &host, config.replication.port, &login, target));
         // An early return kills the server, which ends that thread.
@@ -189,7 +195,7 @@ fn transfer(
                 tell(Progress { done, total })?;
             }
         }
-        running.stop(Deadline::after(START));
+        running.stop(Deadline::after(TIMEOUT));
         match cloning.join() {
             Ok(Err(_)) if is_canceled => Ok(Transfer::Deadlocked),
             Ok(result) => result.map(|()| Transfer::Complete),
@@ -217,13 +223,12 @@ pub(super) fn copy_keyring_configuration(config: &Config, helper: &Path) -> Resu
         let file = config.datadir.join(name);
         if file.exists() {
             let copy = Command::new("cp").args([&file, helper].map(|path| path.display().to_string()));
-            copy.under(&daemon::account(config)?).output(Deadline::after(START))?;
+            copy.under(&daemon::account(config)?).output(Deadline::after(TIMEOUT))?;
         }
     }
     Ok(())
 }
 
-/// Waits until the server answers.
 fn connect(socket: &Path) -> Result<Connection> {
     let address = Address::Socket(PathBuf::from(socket));
     let login = Login {
@@ -231,7 +236,5 @@ fn connect(socket: &Path) -> Result<Connection> {
         password: None,
         tls: None,
     };
-    Deadline::after(START).poll("startup of a temporary server for the clone", STEP, || {
-        Ok(Connection::open(&address, &login, LONGEST).ok())
-    })
+    Connection::open(&address, &login, LONGEST)
 }
