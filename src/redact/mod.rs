@@ -25,10 +25,12 @@ pub(crate) fn is_public(name: &str, value: &str) -> bool {
 }
 
 /// A replica's error quotes the failed statement, and MariaDB replicates account statements with their clear-text passwords.
+/// A FEDERATED or CONNECT table may have one in its connection string.
 pub(crate) fn redact_quoted_statement(error: &str) -> String {
     let lower = error.to_ascii_lowercase();
     let query = lower.find("query: '").unwrap_or(lower.len());
-    let ends = ["identified", "password"].map(|word| Some(query + lower[query..].find(word)? + word.len()));
+    let ends =
+        ["identified", "password", "://", "pwd="].map(|word| Some(query + lower[query..].find(word)? + word.len()));
     match ends.into_iter().flatten().min() {
         Some(end) => format!("{} {REDACTED}'", &error[..end]),
         None => error.to_owned(),
@@ -142,6 +144,10 @@ mod tests {
                 "Query: 'CREATE USER a IDENTIFIED ***'",
             ),
             ("Query: 'set password for a = '*AB''", "Query: 'set password ***'"),
+            (
+                "Query: 'ALTER TABLE t CONNECTION 'mysql://a:b@c/d''",
+                "Query: 'ALTER TABLE t CONNECTION 'mysql:// ***'",
+            ),
             ("Query: 'DROP TABLE t'", "Query: 'DROP TABLE t'"),
             (
                 "Access denied (using password: YES)",
