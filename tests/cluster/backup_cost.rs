@@ -1,11 +1,12 @@
 //! Part of `make bench`: what a backup and a restore cost under the production workload, at two sizes.
 
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use lab::production::Workload;
+use lab::production::{Application, Workload};
 use lab::screen::Screen;
 use lab::sql::Endpoint;
-use lab::writer::{self, Pace, Writers};
+use lab::writer::{Pace, Writers};
 use lab::{Lab, Node, Result};
 
 use crate::fixture::Fixture;
@@ -47,8 +48,16 @@ struct Cost {
     restore: Usage,
     /// Of the period after it, with the scratch server's restarts.
     replay: Usage,
-    /// How much the longest pause has grown. Without any backup, all commits wait for that of the workload's largest row.
-    added_pause: Duration,
+    before_backup: Pauses,
+    during_backup: Pauses,
+}
+
+/// The longest times without a commit.
+#[derive(Debug, Default)]
+struct Pauses {
+    /// While the workload's 20 MB row is updated, all commits wait, with or without a backup.
+    at_large_row: Duration,
+    otherwise: Duration,
 }
 
 fn usage(lab: &Lab, node: Node, command: &str) -> Result<Usage> {
@@ -60,10 +69,24 @@ fn usage(lab: &Lab, node: Node, command: &str) -> Result<Usage> {
     })
 }
 
-fn longest_pause(writers: &Writers, since: Instant) -> Result<Duration> {
-    let commits = Vec::from_iter(writers.acknowledged().iter().map(|it| it.at));
-    let gap = writer::longest_gap(&commits, since, Instant::now());
-    Ok(gap.ok_or("nothing was written")?.length())
+fn pauses(screen: &Screen, commits: &[Instant], application: &Application, period: Range<Instant>) -> Pauses {
+    let (updates, mut longest) = (application.document_updates(), Pauses::default());
+    for pair in commits.windows(2) {
+        let overlaps = |range: &Range<Instant>| range.start < pair[1] && pair[0] < range.end;
+        if !overlaps(&period) {
+            continue;
+        }
+        let length = pair[1] - pair[0];
+        if updates.iter().any(overlaps) {
+            longest.at_large_row = longest.at_large_row.max(length);
+        } else {
+            longest.otherwise = longest.otherwise.max(length);
+        }
+        if length > LONGEST_PAUSE {
+            screen.say(&format!("a pause of {length:.2?} began {:.1?} ago", pair[0].elapsed()));
+        }
+    }
+    longest
 }
 
 fn measure(screen: &Screen, lab: &Lab, workload: Workload) -> Result<Cost> {
@@ -71,23 +94,20 @@ fn measure(screen: &Screen, lab: &Lab, workload: Workload) -> Result<Cost> {
     let application = fixture.application.as_ref().ok_or("there is no workload")?;
     let (replica, vip) = (fixture.whole()?.next_of(lab.shape().nodes), Endpoint::at(&lab.vip()));
     let (writers, clients) = (Writers::start(&vip, 1, Pace::Timing), application.start(&vip));
-    let only_write = || {
-        let began = Instant::now();
-        screen.linger("clients are writing", PERIOD);
-        longest_pause(&writers, began)
-    };
-    let (before, began) = (only_write()?, Instant::now());
+    let began = Instant::now();
+    screen.linger("clients are writing", PERIOD);
+    let backup_began = Instant::now();
     let backup = usage(lab, replica, "baton backup setup /srv/backups/baton --verify-hours 0")?;
-    let during = longest_pause(&writers, began)?;
     let end_of_backup = lab.shell(replica, "date '+%F %T %:z'")?;
-    let after = only_write()?;
+    screen.linger("clients are writing", PERIOD);
+    let acknowledged = writers.acknowledged().into_iter().map(|it| it.at);
+    let commits = Vec::from_iter([began].into_iter().chain(acknowledged).chain([Instant::now()]));
     drop((writers, clients));
     fixture.await_idle_workload(PERIOD)?;
-    screen.say(&format!(
-        "{workload:?}: the longest pause was {before:.2?} before the backup, {during:.2?} during it, and {after:.2?} afterwards"
-    ));
     screen.say(&lab.shell(replica, "baton backup")?);
     let cost = Cost {
+        before_backup: pauses(screen, &commits, application, began..backup_began),
+        during_backup: pauses(screen, &commits, application, backup_began..backup_began + backup.time),
         backup,
         restore: usage(
             lab,
@@ -95,9 +115,8 @@ fn measure(screen: &Screen, lab: &Lab, workload: Workload) -> Result<Cost> {
             &format!("baton restore --until '{}'", end_of_backup.trim()),
         )?,
         replay: usage(lab, replica, "baton restore --continue --until latest")?,
-        added_pause: during.saturating_sub(before),
     };
-    screen.say(&format!("{cost:.1?}"));
+    screen.say(&format!("{workload:?}: {cost:.2?}"));
     application.check(&mut connect_to_scratch(lab, replica)?)?;
     Ok(cost)
 }
@@ -108,10 +127,14 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, workload: Workload) -> Result<bool
     let small = measure(screen, lab, Workload { megabytes, ..workload })?;
     let large = measure(screen, lab, workload)?;
     let memory = |cost: &Cost| f64::from(cost.backup.peak_kb.max(cost.restore.peak_kb).max(cost.replay.peak_kb));
-    let (replay, pause) = (
-        small.replay.time.max(large.replay.time),
-        small.added_pause.max(large.added_pause),
-    );
+    let worst = |of: fn(&Cost) -> Duration| of(&small).max(of(&large));
+    let replay = worst(|cost| cost.replay.time);
+    let pause = worst(|cost| cost.during_backup.otherwise);
+    let added = worst(|cost| {
+        cost.during_backup
+            .at_large_row
+            .saturating_sub(cost.before_backup.at_large_row)
+    });
     let mut has_passed = true;
     for (name, ratio, limit) in [
         (
@@ -126,7 +149,16 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, workload: Workload) -> Result<bool
         ),
         ("baton's memory, large to small", memory(&large) / memory(&small), 1.25),
         ("replay time to writing time", replay.div_duration_f64(PERIOD), 1.0),
-        ("added pause to one second", pause.div_duration_f64(LONGEST_PAUSE), 1.0),
+        (
+            "longest pause to one second",
+            pause.div_duration_f64(LONGEST_PAUSE),
+            1.0,
+        ),
+        (
+            "added wait for the large row to one second",
+            added.div_duration_f64(LONGEST_PAUSE),
+            1.0,
+        ),
     ] {
         let verdict = if ratio <= limit { "ok" } else { "MISSED" };
         screen.say(&format!("{name}: {ratio:.2}, at most {limit}: {verdict}"));

@@ -1,6 +1,7 @@
 //! The workload's concurrent clients. They reconnect after every error, and record what the server told them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -66,6 +67,7 @@ struct State {
     succeeded: BTreeMap<&'static str, Instant>,
     last_errors: BTreeMap<&'static str, String>,
     defects: BTreeSet<String>,
+    document_updates: Vec<Range<Instant>>,
 }
 
 /// Running clients. Dropping this stops them, and waits for their requests to end.
@@ -92,6 +94,7 @@ impl Application {
             succeeded: BTreeMap::new(),
             last_errors: BTreeMap::new(),
             defects: BTreeSet::new(),
+            document_updates: Vec::new(),
         }));
         Application { workload, state }
     }
@@ -137,6 +140,11 @@ impl Application {
         let mut violations = state.ledger.violations(server).map_err(|error| error.to_string())?;
         violations.extend(state.defects.iter().cloned());
         require_none("the server contradicts the clients' ledger", &violations)
+    }
+
+    /// When the largest row was being updated. All other commits wait for that one.
+    pub fn document_updates(&self) -> Vec<Range<Instant>> {
+        self.state().document_updates.clone()
     }
 
     pub fn summary(&self) -> String {
@@ -188,6 +196,7 @@ impl Client {
 
     fn request(&mut self, open: Option<Conn>) -> mysql::Result<Conn> {
         let mut server = open.map_or_else(|| self.connect(), Ok)?;
+        let began = Instant::now();
         let (name, result) = match self.role {
             Role::Transfers => match self.transfer(&mut server) {
                 Err(error) if has_code(&error, &[INSUFFICIENT_FUNDS]) => (OVERDRAFTS, server.query_drop("ROLLBACK")),
@@ -200,6 +209,9 @@ impl Client {
                 (job.name, self.run_job(&mut server, job))
             }
         };
+        if DOCUMENT_UPDATES.iter().any(|job| job.name == name) {
+            self.application.state().document_updates.push(began..Instant::now());
+        }
         self.application.record(name, result)?;
         Ok(server)
     }
