@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::deadlock::{Connect, DeadlockWatch};
 use super::files::{self, helper_data, new_data};
 use super::keys::KEYRING_CONFIGS;
 use super::{LONGEST, OnProgress, Progress};
@@ -28,8 +29,6 @@ const INITIALIZE: [&str; 3] = [
     "--innodb-flush-log-at-trx-commit=0",
     "--innodb-doublewrite=OFF",
 ];
-/// A standstill of this many steps is a deadlock. It may block logins, so it must end before the donor's `hang_timeout`.
-const DEADLOCK_STEPS: u32 = 3;
 const ATTEMPTS: u32 = 5;
 /// An upper bound for the files of the temporary server.
 const HELPER_BYTES: u64 = 300 << 20;
@@ -85,7 +84,7 @@ pub(super) fn clone(
 fn attempt(config: &Config, from: &str, needed: u64, tell: OnProgress<'_>) -> Result<()> {
     let mut fetch_with = |helper: &Path| {
         let (socket, target) = (&helper.join("socket"), &new_data(&config.datadir));
-        let donor = remote_connection(config, from, TIMEOUT)?;
+        let donor = &|limit| remote_connection(config, from, limit);
         fetch(config, from, donor, &Places { helper, socket, target }, tell)
     };
     if free_space(&config.datadir)? >= needed + HELPER_BYTES {
@@ -108,17 +107,17 @@ pub(super) struct Places<'a> {
     pub(super) target: &'a Path,
 }
 
-/// `donor` is a connection to the server on `from`.
+/// `donor` connects to the server on `from`.
 pub(super) fn fetch(
     config: &Config,
     from: &str,
-    mut donor: Connection,
+    donor: Connect<'_>,
     places: &Places<'_>,
     tell: OnProgress<'_>,
 ) -> Result<()> {
     let Places { helper, socket, target } = *places;
     let (binary, account) = (daemon::binary(config)?, daemon::account(config)?);
-    let settings = clone::settings(&mut donor)?;
+    let settings = clone::settings(&mut donor(TIMEOUT)?)?;
     let server = |arguments: &[String]| {
         let datadir = format!("--datadir={}", helper.display());
         Command::new(binary.display().to_string())
@@ -139,7 +138,7 @@ pub(super) fn fetch(
     }
     copy_keyring_configuration(config, helper)?;
     for _ in 0..ATTEMPTS {
-        match transfer(config, from, &mut donor, server(&options), places, tell)? {
+        match transfer(config, from, donor, server(&options), places, tell)? {
             Transfer::Complete => return Ok(()),
             Transfer::Deadlocked => {
                 let remove = Command::new("rm").args(["-rf", "--", &target.display().to_string()]);
@@ -161,7 +160,7 @@ enum Transfer {
 fn transfer(
     config: &Config,
     from: &str,
-    donor: &mut Connection,
+    donor: Connect<'_>,
     server: Command,
     places: &Places<'_>,
     tell: OnProgress<'_>,
@@ -176,20 +175,14 @@ fn transfer(
         }
         Ok(connect(socket).ok())
     })?;
+    let mut watch = DeadlockWatch::new(donor);
     std::thread::scope(|scope| {
         let cloning = scope.spawn(move || clone::fetch(&mut session, &host, config.replication.port, &login, target));
         // An early return kills the server, which ends that thread.
         let running = running;
-        let (mut standstill, mut steps, mut is_canceled) = (None, 0, false);
         while !cloning.is_finished() {
             Deadline::after(STEP).pause(STEP);
-            // The plugin resumes after a network error, so the loss of this connection must not end the clone.
-            let now = clone::standstill(donor).unwrap_or_default();
-            steps = if now == standstill { steps + 1 } else { 0 };
-            standstill = now;
-            if let Some(deadlock) = standstill.as_ref().filter(|_| steps >= DEADLOCK_STEPS) {
-                is_canceled |= donor.run(format!("KILL QUERY {}", deadlock.clone_session)).is_ok();
-            }
+            watch.poll();
             // Without an answer, the bar stays where it is.
             if let Ok((done, total)) = connect(socket).and_then(|mut connection| clone::progress(&mut connection)) {
                 tell(Progress { done, total })?;
@@ -197,7 +190,7 @@ fn transfer(
         }
         running.stop(Deadline::after(TIMEOUT));
         match cloning.join() {
-            Ok(Err(_)) if is_canceled => Ok(Transfer::Deadlocked),
+            Ok(Err(_)) if watch.has_canceled => Ok(Transfer::Deadlocked),
             Ok(result) => result.map(|()| Transfer::Complete),
             Err(_) => Err(Error::State("the copy is incomplete".to_owned())),
         }

@@ -38,7 +38,7 @@ pub(crate) fn copy(config: &Config, own_name: &str, family: Family, work: &Path,
             let mut unthrottled = config.clone();
             unthrottled.rebuild_max_rate = 0;
             // Without SUPER, a KILL would wait for an account statement that is part of the deadlock.
-            let donor = connect::local_connection(config, SILENCE)?;
+            let donor = &|limit| connect::local_connection(config, limit);
             clone::fetch(&unthrottled, own_name, donor, &places, &mut |_| Ok(()))?;
             clone::copy_keyring_configuration(config, &target)
         }

@@ -9,6 +9,7 @@
 
 mod clone;
 mod contents;
+mod deadlock;
 pub(crate) mod files;
 pub(crate) mod give;
 mod keys;
