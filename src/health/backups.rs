@@ -37,6 +37,9 @@ pub(crate) struct Backups {
     pub(crate) restorable_until: Option<String>,
     /// When the last successful test restore began, whether scheduled or by `baton backup verify`.
     pub(crate) verified_at: Option<String>,
+    /// Whether that test was in this period, and none has failed since.
+    #[serde(default)]
+    pub(crate) verified: bool,
     /// The time up to which the off-site copy can be restored; null until the shipping command has succeeded.
     pub(crate) shipped_until: Option<String>,
     /// The age of the off-site copy in seconds.
@@ -73,6 +76,7 @@ pub(crate) fn status(context: &ClusterContext, reports: &Reports) -> Option<Back
         .min();
     let until = usable().filter_map(|report| report.archived_until).max();
     let shipped = reports.values().filter_map(|it| it.shipped_until).max();
+    let verified_at = reports.values().filter_map(|it| it.verified_at).max();
     Some(Backups {
         shipped_until: shipped.map(clock::stamp_of),
         shipped_age_seconds: shipped.map(|until| (context.observed_at - until).max(0)),
@@ -82,11 +86,8 @@ pub(crate) fn status(context: &ClusterContext, reports: &Reports) -> Option<Back
         node: last.map(|(node, _)| node.clone()),
         restorable_from: from.map(clock::stamp_of),
         restorable_until: until.max(last.map(|(_, it)| it.newest)).map(clock::stamp_of),
-        verified_at: reports
-            .values()
-            .filter_map(|it| it.verified_at)
-            .max()
-            .map(clock::stamp_of),
+        verified_at: verified_at.map(clock::stamp_of),
+        verified: from.is_some() && verified_at >= from && failed_verification(reports).is_none(),
     })
 }
 
@@ -103,8 +104,8 @@ impl Backups {
         let (age, from, until) = (age_text(age), clock::local(from), clock::local(until));
         let mut text = format!("Last backup: {age} ago, on {node}. ");
         text += &match &self.verified_at {
-            Some(at) => format!("Restorable: {from} to {until}, last tested {}.", clock::local(at)),
-            None => format!("Archived: {from} to {until}, without a test restore so far."),
+            Some(at) if self.verified => format!("Restorable: {from} to {until}, last tested {}.", clock::local(at)),
+            _ => format!("Archived: {from} to {until}, not confirmed by a test restore."),
         };
         text.extend(
             self.shipped_age_seconds

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::health::healing::may_clear;
-use crate::mysql::backup::{BackupReport, Restorable};
+use crate::mysql::backup::{BackupEntry, BackupReport, Restorable, Verification};
 
 fn with_option(name: &str, json: &str) -> (ClusterContext, Overview) {
     let option =
@@ -109,5 +109,36 @@ fn a_backup_that_is_missing_old_or_not_continued_is_a_notice() {
         assert_eq!(notices(&context, &overview), Vec::from_iter(expected), "{hour}");
         let backups = summarize(&context, &overview).backups.unwrap();
         assert_eq!(backups.age_seconds, Some(3600 * hour - 60));
+    }
+}
+
+#[test]
+fn a_passed_test_restore_says_nothing_after_a_gap_or_a_failure() {
+    let (context, mut overview) = with_option("backup", "{}");
+    for (oldest, error, expected) in [
+        (100, None, "Restorable:"),
+        (300, None, "Archived:"),
+        (100, Some("error 1032"), "Archived:"),
+    ] {
+        let verification = error.map(|error| Verification {
+            at: 400,
+            error: Some(error.to_owned()),
+        });
+        let report = BackupReport {
+            restorable: Some(Restorable {
+                oldest,
+                newest: 300,
+                request: 0,
+            }),
+            verified_at: Some(200),
+            backups: Some(vec![BackupEntry {
+                verification,
+                ..BackupEntry::default()
+            }]),
+            ..BackupReport::default()
+        };
+        overview.backups.insert("n2".to_owned(), report);
+        let text = summarize(&context, &overview).backups.unwrap().describe();
+        assert!(text.contains(expected), "{text}");
     }
 }
