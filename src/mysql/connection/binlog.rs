@@ -1,6 +1,9 @@
 //! Reads a server's binary log over the replication protocol. It never acknowledges a transaction.
 
-use mysql::binlog::BinlogVersion;
+use std::time::Duration;
+
+use mysql::binlog::events::GtidEvent;
+use mysql::binlog::{BinlogVersion, EventType};
 use mysql::{BinlogDumpFlags, BinlogRequest, BinlogStream};
 
 use super::errors::classify;
@@ -8,10 +11,14 @@ use super::{Address, Connection, quote};
 use crate::error::{Error, Result};
 use crate::mysql::gtid::mariadb::GtidList;
 use crate::mysql::gtid::mysql::GtidSet;
+use crate::sys::clock;
+use crate::sys::deadline::Deadline;
 
 const DOING: &str = "reading the binary log";
 /// Rotate, format description and heartbeat events, which the server makes up or changes for a dump.
 const MADE_FOR_DUMP: [u8; 4] = [4, 15, 27, 41];
+const LARGE_TRANSACTION_BYTES: u64 = 8 << 20;
+const HEAD_START_SECONDS: u64 = 2;
 
 /// What the server does at the end of its binary log.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -71,6 +78,12 @@ impl Dump {
             return Ok(None);
         };
         let event = event.map_err(|error| classify(error, DOING, &self.address))?;
+        if event.header().event_type() == Ok(EventType::GTID_EVENT)
+            && let Ok(gtid) = event.read_event()
+        {
+            let delay = head_start(&gtid, clock::unix_seconds());
+            Deadline::after(delay).pause(delay);
+        }
         let mut bytes = Vec::with_capacity(event.header().event_size() as usize);
         let written = event.write(BinlogVersion::Version4, &mut bytes);
         written.map_err(|error| Error::os(DOING, error))?;
@@ -84,5 +97,37 @@ impl Dump {
             )));
         }
         Ok(Some(bytes))
+    }
+}
+
+/// How long to wait before reading a transaction. All commits wait until a replica has received a large one, and a dump would
+/// compete with that for the CPU and the network. Only MySQL announces the size.
+fn head_start(gtid: &GtidEvent, now: i64) -> Duration {
+    if gtid.tx_length() < LARGE_TRANSACTION_BYTES {
+        return Duration::ZERO;
+    }
+    let committed = Duration::from_micros(gtid.immediate_commit_timestamp());
+    let age = now.abs_diff(committed.as_secs().cast_signed());
+    Duration::from_secs(HEAD_START_SECONDS.saturating_sub(age))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_large_transaction_that_was_just_committed_delays_a_dump() {
+        let committed = GtidEvent::new([0; 16], 1).with_immediate_commit_timestamp(100_000_000);
+        for (bytes, now, seconds) in [
+            (40 << 20, 100, 2),
+            (40 << 20, 102, 0),
+            (40 << 20, 50, 0),
+            (1000, 100, 0),
+        ] {
+            assert_eq!(
+                head_start(&committed.clone().with_tx_length(bytes), now).as_secs(),
+                seconds
+            );
+        }
     }
 }
