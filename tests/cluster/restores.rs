@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use lab::Fault::Kill;
 use lab::contents::{Contents, Scope};
 use lab::family::{Family, POSITION, both};
-use lab::production::Workload;
+use lab::production::{Workload, require_idle};
 use lab::screen::{Screen, pause};
 use lab::sql::{self, Account, Endpoint};
 use lab::{Lab, Node, Random, Result, verify};
@@ -75,8 +75,13 @@ impl Moment {
         let application = fixture.application.as_ref().ok_or("there is no workload")?;
         let run_on = |node, statements| sql::run(&mut sql::visit(lab, node, Account::Administrator)?, node, statements);
         let clients = application.start(&Endpoint::at(&lab.vip()));
-        pause(Duration::from_millis(random.below(4000) as u64));
-        run_on(replica, "STOP REPLICA SQL_THREAD")?;
+        // If the workload's event had a row left to process, it would change that right after a rewind.
+        support::wait::until("waiting for a moment without work for the event", CATCH_UP, || {
+            run_on(replica, "START REPLICA SQL_THREAD")?;
+            pause(Duration::from_millis(random.below(4000) as u64));
+            run_on(replica, "STOP REPLICA SQL_THREAD")?;
+            require_idle(&mut sql::visit(lab, replica, Account::Administrator)?)
+        })?;
         run_on(primary, "CREATE DATABASE too_late; DROP DATABASE too_late")?;
         drop(clients);
         let moment = Moment {
