@@ -151,17 +151,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         summary.problems_of(node).for_each(Problem::print);
         return Ok(Health::Critical);
     }
-    let answered = Instant::now();
-    let works = context.wait_until(&format!("semi-sync replication on {node}"), START, |context| {
-        let overview = context.overview()?;
-        // What its first monitors find may pass.
-        let condition = overview.member(node).and_then(|member| member.condition.clone());
-        let is_catching_up = |condition: &Condition| is_dual && condition.code == Code::Lagging;
-        let condition = condition.filter(|it| answered.elapsed() > SETTLE && !is_catching_up(it));
-        let works = context.is_primary(node) || !is_dual && overview.takes_part(node);
-        Ok(works.then_some(None).or(condition.map(Some)))
-    })?;
-    match works {
+    match await_service(context, node)? {
         None => {
             output::say(&format!("{node} is back in service."));
             Ok(Health::Fine)
@@ -170,6 +160,30 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
             output::say_wrapped(&format!("{node}: "), &condition.reason);
             Ok(Health::Degraded)
         }
+    }
+}
+
+/// Waits until a started server is in service, or returns the problem that prevents it.
+fn await_service(context: &mut ClusterContext, node: &str) -> Result<Option<Condition>> {
+    let is_dual = context.topology() == Topology::DualPrimary;
+    let (mut lag, mut first_problem) = (None, None);
+    let outcome = context.wait_until(&format!("semi-sync replication on {node}"), START, |context| {
+        let overview = context.overview()?;
+        if context.is_primary(node) || !is_dual && overview.takes_part(node) {
+            return Ok(Some(None));
+        }
+        let condition = overview.member(node).and_then(|member| member.condition.clone());
+        lag = condition.clone().filter(|it| it.code == Code::Lagging);
+        match condition.as_ref().map(|it| it.code) {
+            // The message of a rebuild stays until the first monitor replaces it.
+            None | Some(Code::Lagging | Code::Rebuilding | Code::SelfHealing) => Ok(None),
+            // What the first monitors find may pass.
+            Some(_) => Ok((first_problem.get_or_insert_with(Instant::now).elapsed() > SETTLE).then_some(condition)),
+        }
+    });
+    match outcome {
+        Err(Error::Timeout { .. }) if lag.is_some() && !is_dual => Ok(lag),
+        outcome => outcome,
     }
 }
 

@@ -14,6 +14,16 @@ use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Hit, In, Measure, Pau
 use crate::script::Who::{Primary, Replica, Successor};
 
 const CONNECTIONS: Words = both("SELECT CAST(@@max_connections AS CHAR)");
+/// 20 MB of binary log, which take 20 s with [`LIMIT_RECEIVER`].
+const WRITE_BACKLOG: Words = both(
+    "{ echo 'CREATE TABLE backlog (id INT PRIMARY KEY, filler MEDIUMBLOB);'
+       seq --format 'INSERT INTO backlog VALUES (%g, SPACE(100000));' 200
+       echo 'DROP TABLE backlog'; } | $(command -v mariadb || command -v mysql) app",
+);
+const LIMIT_RECEIVER: Words = both(
+    "nft 'table inet slow { chain in { type filter hook input priority 0; \
+     tcp sport 3306 limit rate over 1 mbytes/second drop; }; }'",
+);
 
 /// An earlier scenario may have started the server by hand, and such a command line is not compared with the parameters.
 const RESTART_IF_STARTED_BY_HAND: Words = both(
@@ -156,6 +166,22 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 Family::MariaDb,
                 &[Expect(Prints(Primary, IS_UPGRADED, &[both("exit status 0")]))],
             ),
+        ],
+    },
+    Scenario {
+        name: "unstandby-with-backlog",
+        story: "baton unstandby waits for a lagging replica that receives its backlog over a slow link",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            CleanUp,
+            Cluster("crm_resource --resource db --set-parameter max_lag --parameter-value 1s"),
+            Baton(Primary, "standby {replica} --yes"),
+            Shell(Primary, WRITE_BACKLOG),
+            Shell(Replica, LIMIT_RECEIVER),
+            Baton(Primary, "unstandby {replica}"),
+            Shell(Replica, both("nft delete table inet slow")),
+            Cluster("crm_resource --resource db --delete-parameter max_lag"),
         ],
     },
     Scenario {

@@ -108,6 +108,8 @@ impl Scenario {
             "ten-crashes" | "replica-ahead-after-crash" => false,
             // Their disks, packets and copy rates are too small for it.
             "both-disks-full" | "receiver-fails" | "rebuild-canceled" | "self-healing-canceled" => false,
+            // The workload writes faster than its link carries.
+            "unstandby-with-backlog" => false,
             // It adds rows outside the binary log, and the workload has a size parameter instead.
             "pair-rebuild-of-2-gb" => false,
             // These give up commits on purpose, so their clients pause during all faults.

@@ -54,6 +54,12 @@ const BREAK_ADDRESS: Words = both(
 );
 const MEND_ADDRESS: Words =
     both("ln -sfr /usr/sbin/baton /usr/lib/ocf/resource.d/baton/floating-ip && rm -r /tmp/real");
+/// Delays the end of each start, and so the first monitor, as a busy machine does.
+const DELAY_START: Words = both(
+    "agent=/usr/lib/ocf/resource.d/baton/mysql && mkdir -p /tmp/delayed && ln -sf /usr/sbin/baton /tmp/delayed/mysql && rm $agent && \
+     printf '#!/bin/sh\\ntest $1 = start || exec /tmp/delayed/mysql $1\\n/tmp/delayed/mysql start && sleep 8\\n' >$agent && chmod 755 $agent",
+);
+const RESTORE_AGENT: Words = both("ln -sfr /usr/sbin/baton /usr/lib/ocf/resource.d/baton/mysql");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -77,7 +83,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                     both("its previous data is unchanged"),
                 ],
             )),
+            Shell(Replica, DELAY_START),
             Baton(Replica, "unstandby {replica}"),
+            Shell(Replica, RESTORE_AGENT),
         ],
     },
     Scenario {
