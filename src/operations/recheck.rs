@@ -9,7 +9,6 @@ use crate::mysql::stored;
 use crate::output;
 use crate::sys::deadline::Deadline;
 
-const STEP: Duration = Duration::from_millis(200);
 /// Pacemaker does not respond while the nodes agree on a new membership, or while the machine is overloaded.
 const UNRESPONSIVE: Duration = Duration::from_secs(60);
 /// Two monitors of a replica, and one of the primary after them.
@@ -88,7 +87,7 @@ impl ClusterContext {
         mut look: impl FnMut(&ClusterContext) -> Result<Option<T>>,
     ) -> Result<T> {
         let mut responded = Instant::now();
-        Deadline::after(limit).poll(waiting_for, STEP, || {
+        Deadline::after(limit).poll_expensive(waiting_for, || {
             match self.refresh().and_then(|()| self.status().map(drop)) {
                 Ok(()) => responded = Instant::now(),
                 Err(_) if responded.elapsed() < UNRESPONSIVE => return Ok(None),

@@ -75,6 +75,26 @@ impl Deadline {
         })
     }
 
+    /// Like [`Deadline::poll`], for a `look` that starts several programs. The pauses grow with its duration, so that it leaves a
+    /// busy machine's CPU to the work that it waits for.
+    ///
+    /// # Errors
+    /// As for [`Deadline::poll`].
+    pub(crate) fn poll_expensive<T>(self, waiting_for: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
+        const MIN_PAUSE: Duration = Duration::from_millis(200);
+        const MAX_PAUSE: Duration = Duration::from_millis(1500);
+        loop {
+            let began = Instant::now();
+            if let Some(found) = look()? {
+                return Ok(found);
+            }
+            if self.expired() {
+                return Err(self.timeout(waiting_for));
+            }
+            self.pause((4 * began.elapsed()).clamp(MIN_PAUSE, MAX_PAUSE));
+        }
+    }
+
     /// Like [`Deadline::poll`], with `pause` in place of a sleep.
     ///
     /// # Errors

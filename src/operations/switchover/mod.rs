@@ -286,7 +286,7 @@ fn catch_up(context: &mut ClusterContext, plan: &Plan) -> Result<bool> {
 
 fn await_followers(context: &mut ClusterContext, plan: &Plan) -> Result<Health> {
     let mut missing = plan.followers.clone();
-    let followed = Deadline::after(FOLLOW).poll("replication", STEP * 2, || {
+    let followed = Deadline::after(FOLLOW).poll_expensive("replication", || {
         let overview = context.overview()?;
         missing.retain(|node| {
             let member = overview.member(node);

@@ -141,7 +141,7 @@ pub(super) fn await_members(nodes: &[String]) -> Result<()> {
 pub(super) fn await_promotion() -> Result<()> {
     let mut context = context()?;
     let (node, mut problems) = (context.own_name.clone(), String::new());
-    let promoted = Deadline::after(PROMOTION_LIMIT).poll("the promotion", INTERVAL, || {
+    let promoted = Deadline::after(PROMOTION_LIMIT).poll_expensive("the promotion", || {
         // One slow reply from Pacemaker is no reason for a rollback, which restarts the server again.
         if let Err(error) = context.refresh() {
             problems = format!(": {error}");

@@ -4,7 +4,9 @@ use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 const SHORTEST_PAUSE: Duration = Duration::from_millis(5);
-const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+/// The longest pause grows from the first to the second as a wait goes on.
+const LONGEST_EARLY_PAUSE: Duration = Duration::from_millis(500);
+const LONGEST_PAUSE: Duration = Duration::from_millis(1500);
 
 static FACTOR: LazyLock<f64> = LazyLock::new(|| {
     let Ok(text) = std::env::var("TIMEOUT_FACTOR") else {
@@ -39,7 +41,8 @@ pub fn until<T>(what: &str, timeout: Duration, mut check: impl FnMut() -> Result
         if started.elapsed() > timeout {
             return Err(format!("{what}: timed out after {timeout:?}: {missing}"));
         }
-        std::thread::sleep((9 * checked.elapsed()).clamp(SHORTEST_PAUSE, LONGEST_PAUSE));
+        let longest = (started.elapsed() / 5).clamp(LONGEST_EARLY_PAUSE, LONGEST_PAUSE);
+        std::thread::sleep((9 * checked.elapsed()).clamp(SHORTEST_PAUSE, longest));
     }
 }
 
