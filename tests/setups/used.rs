@@ -21,7 +21,8 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     let (nodes, client) = (&used.nodes, used.client);
     used.check_refusals();
     used.set_up(&nodes.setup(2).replace(" --without-drill", ""));
-    nodes.run_on("n2", "baton verify");
+    // The empty tables of `archive` take over a minute, and are compared in the release check.
+    nodes.run_on("n2", "baton verify app blog");
     used.check_stalls();
     systemd::check_own_unit(nodes, client);
     systemd::check_dependent_unit(nodes, client);
@@ -55,6 +56,7 @@ fn a_used_mariadb_server_is_rolled_back_rebooted_backed_up_and_gets_a_third_node
     let used = Used::start(Nodes::start(3, Flavour::Trixie), TABLES);
     failures::check_rollback(&used.nodes, &used.nodes.setup(2), used.client, &["n1"]);
     used.set_up(&used.nodes.setup(2));
+    used.nodes.run_on("n2", "baton verify");
     used.check_reboot_and_power_cut();
     back_up_and_add_a_node(&used);
 }
