@@ -29,6 +29,8 @@ pub(crate) enum Code {
     NoConnectivity,
     StartFailed,
     StopFailed,
+    Starting,
+    Stopping,
     ServerDown,
     RepeatedCrashes,
     ServerUnreachable,

@@ -34,7 +34,7 @@ impl Cluster {
         self.publish(&self.score(), None, &[]).map(drop)
     }
 
-    fn score(&self) -> String {
+    pub(super) fn score(&self) -> String {
         format!("master-{}", self.resource)
     }
 

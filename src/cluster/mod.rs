@@ -11,6 +11,7 @@ pub(crate) mod corosync;
 pub(crate) mod crm;
 mod failures;
 pub(crate) mod fencing;
+mod ordering;
 pub(crate) mod preference;
 mod published;
 pub(crate) mod readers;

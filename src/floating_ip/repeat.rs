@@ -34,7 +34,7 @@ pub(crate) fn launch(first: Announcer, repeats: &[Duration], announce_to: &Annou
         announce_to.text.clone(),
     ];
     // The announcer inherits the packet socket only to close it: that takes longer than the whole start.
-    command::respawn(APPLET, &arguments, first.into_socket())
+    command::respawn(APPLET, &arguments, first.into_socket()).map(drop)
 }
 
 /// The announcer; `arguments` are those that [`launch`] wrote.

@@ -118,6 +118,8 @@ fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
     let failure = member.failure_of(FailedAction::Promote);
     // A promotion kills the sessions that block the applier, and the agent restores the score as soon as the primary is gone.
     let is_withdrawn = context.score(node).is_some_and(|score| score < 0) && !member.has(Code::ApplierBlocked);
+    // The same happens after a promotion that was postponed for a backlog.
+    let is_postponed = failure.is_some_and(|it| it.code == Code::ApplyingBacklog) || member.is_applying();
     let reason = if status.maintenance || status.node(node)?.maintenance {
         "it is in maintenance mode"
     } else if !context.is_ready(node) {
@@ -141,6 +143,8 @@ fn held_back(context: &ClusterContext, member: &Member) -> Option<String> {
         .filter(|_| is_withdrawn && member.condition.is_none())
     {
         hooks::reason(veto)
+    } else if is_postponed && member.condition.as_ref().is_none_or(|it| it.code == Code::Lagging) {
+        return None;
     } else if context.primary().is_none() && failure.is_some_and(|failure| failure.attempts > 1) {
         "its promotion keeps failing"
     } else if is_withdrawn {

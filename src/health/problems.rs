@@ -78,6 +78,8 @@ impl ProblemKind {
         match code {
             Code::NodeOffline | Code::NodeLost => ProblemKind::NodeOffline,
             Code::StartFailed
+            | Code::Starting
+            | Code::Stopping
             | Code::ServerDown
             | Code::RepeatedCrashes
             | Code::ServerUnreachable
@@ -232,7 +234,7 @@ fn idle(context: &ClusterContext, overview: &Overview, node: &Node) -> Option<Pr
     if !context.nodes().contains(name) {
         next = format!("crm_attribute --node {name} --name standby --delete");
     }
-    // Only a rebuild publishes a condition for a node in standby.
+    // Only a rebuild or a long shutdown publishes a condition for a node in standby.
     if let Some(condition) = overview.member(name).and_then(|member| member.condition.as_ref()) {
         if condition.code == Code::SelfHealing && overview.member(name).is_some_and(|it| it.report.is_none()) {
             let text = "in standby for an automatic rebuild, which continues only while its service runs. Run there:";

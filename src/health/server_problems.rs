@@ -17,6 +17,10 @@ pub(super) fn all(
 ) -> Vec<Problem> {
     let mut found = Vec::new();
     for member in overview.members.iter().filter(|it| context.is_ready(&it.node)) {
+        if let Some(progress) = member.transition() {
+            found.push(Problem::on(&member.node, &progress.reason, None).coded(progress.code));
+            continue;
+        }
         if let Some(problem) = not_managed(context, status, member) {
             found.push(problem);
             continue;
@@ -160,7 +164,10 @@ fn failed_promotion(overview: &Overview, member: &Member) -> Option<Problem> {
     // If the cause is the condition of this or another node, it is reported there, with the command that fixes it.
     let mut conditions = overview.members.iter().filter_map(|it| it.condition.as_ref());
     let is_veto = failure.code == Code::Vetoed && member.notices.veto().is_some();
-    if is_veto || conditions.any(|condition| condition.code.matches(failure.code)) {
+    if is_veto
+        || failure.code == Code::ApplyingBacklog
+        || conditions.any(|condition| condition.code.matches(failure.code))
+    {
         return None;
     }
     let text = format!(

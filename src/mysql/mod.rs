@@ -39,7 +39,7 @@ use crate::ocf::notify::Moment;
 use crate::ocf::params::Strictness;
 use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use agent::host::{self, Host};
-use agent::{actions, readings, upgrade, watcher};
+use agent::{actions, background, readings, upgrade, watcher};
 use config::Config;
 use node::ClusterState;
 use state::{FailedAction, Role};
@@ -66,6 +66,7 @@ pub(crate) const AGENT: Agent = Agent {
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     match arguments.first() {
         Some(word) if word == upgrade::ACTION => upgrade::main(),
+        Some(word) if word == background::ACTION => background::worker::main(arguments.get(1)),
         Some(word) if word == watcher::ACTION => watcher::main(arguments),
         Some(word) if word == readings::ACTION => readings::main(arguments.get(1)),
         Some(_) | None => reseed::main(arguments).unwrap_or_else(|| ocf::serve(&AGENT, arguments)),
@@ -77,7 +78,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         return Ok(outcome);
     }
     if action == Action::Stop {
-        return actions::stop::run(context);
+        return background::stop(context);
     }
     if action == Action::ValidateAll {
         context.parameters(Strictness::RefuseAll).check()?;
@@ -88,6 +89,9 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     }
     let host = Host::open(context, &config, patience(action, &config))?;
     let _lock = host.share_action_lock();
+    if let Some(outcome) = background::intercept(action, &host)? {
+        return Ok(outcome);
+    }
     if let Err(error) = host.prepare_record() {
         log::warning(&format!("cannot update this node's state record yet: {error}"));
     }
@@ -158,7 +162,7 @@ fn start(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome>
     reseed::files::check_whole(&config.datadir)?;
     server::launch::check_host(context, config)?;
     let _lock = server::owner::take(&config.datadir, &context.instance)?;
-    let outcome = actions::start::run(&host.resource())?;
+    let outcome = background::start(host)?;
     // A promotion may come before the first monitor, and a primary needs the watcher's reserve session.
     best_effort("start the crash watcher", watcher::ensure(context, config));
     Ok(outcome)

@@ -158,6 +158,12 @@ impl Context {
         ))
     }
 
+    /// Whether Pacemaker only demotes the instance if this action fails, however often it does.
+    pub(crate) fn survives_failure(&self) -> bool {
+        let threshold = self.env.meta("migration_threshold");
+        self.env.meta("on_fail") == Some("demote") && matches!(threshold, None | Some("0" | "INFINITY" | "1000000"))
+    }
+
     /// Whether this is the monitor of an instance that Pacemaker does not consider promoted.
     pub(crate) fn expects_unpromoted(&self) -> bool {
         matches!(self.env.meta("role"), Some("Unpromoted" | "Slave"))

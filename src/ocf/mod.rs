@@ -20,7 +20,7 @@ use params::{Param, Strictness};
 use crate::sys::deadline::Deadline;
 
 /// Exit codes of a resource agent, with the standard's numbers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum OcfCode {
     Success,
     ErrGeneric,

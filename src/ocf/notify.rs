@@ -88,6 +88,11 @@ impl Notify {
         nodes
     }
 
+    /// Whether no instance ran before this transition.
+    pub(crate) fn is_cold_start(&self) -> bool {
+        self.active.is_empty() && self.promoted.is_empty() && self.unpromoted.is_empty()
+    }
+
     /// Nodes whose server this transition ends: stopped in order, or fenced with their node.
     pub(crate) fn stopped(&self) -> Vec<String> {
         self.stop

@@ -11,6 +11,7 @@ use crate::sys::deadline::Deadline;
 
 /// Pacemaker does not respond while the nodes agree on a new membership, or while the machine is overloaded.
 const UNRESPONSIVE: Duration = Duration::from_secs(60);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 /// Two monitors of a replica, and one of the primary after them.
 pub(super) const SETTLE: Duration = Duration::from_secs(6);
 
@@ -77,6 +78,24 @@ impl ClusterContext {
             output::say("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
         }
         Ok(is_unchanged)
+    }
+
+    /// Waits while the server of `node` is starting or shutting down in the background, and prints its progress.
+    pub(crate) fn await_transition(&mut self, node: &str) -> Result<()> {
+        let (mut last, mut next_line) = (None, Deadline::after(Duration::ZERO));
+        loop {
+            let progress = self.wait_until(&format!("progress of the server on {node}"), UNRESPONSIVE, |context| {
+                let overview = context.overview()?;
+                let now = overview.member(node).and_then(Member::transition).cloned();
+                Ok((overview.unheard.is_none() && (now.is_none() || now != last)).then_some(now))
+            })?;
+            let Some(condition) = &progress else { return Ok(()) };
+            if next_line.expired() {
+                output::say_wrapped(&format!("{node}: "), &condition.reason);
+                next_line = Deadline::after(PROGRESS_INTERVAL);
+            }
+            last = progress;
+        }
     }
 
     /// Reads the cluster's state until `look` finds something. A slow or missing reply of Pacemaker does not end the wait.

@@ -111,7 +111,8 @@ pub(super) fn pause_as(context: &mut ClusterContext, node: &str, standby: Standb
     context.put_in_standby(node, standby)?;
     context.wait_until(&format!("shutdown of the server on {node}"), STOP, |context| {
         Ok((!context.runs_on(&context.resource.id, node)).then_some(()))
-    })
+    })?;
+    context.await_transition(node)
 }
 
 pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health> {
@@ -139,6 +140,13 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
         "as a replica of the primary"
     };
     output::say(&format!("Starting the server on {node}, {how}."));
+    context.wait_until(&format!("the start operation on {node}"), START, |context| {
+        Ok(
+            (context.is_available_on(&context.resource.id, node) || context.start_failure(node).is_some())
+                .then_some(()),
+        )
+    })?;
+    context.await_transition(node)?;
     let failure = context.wait_until(&format!("startup of the server on {node}"), START, |context| {
         let overview = context.overview()?;
         if context.start_failure(node).is_some() && !context.runs_on(&context.resource.id, node) {
@@ -176,7 +184,7 @@ fn await_service(context: &mut ClusterContext, node: &str) -> Result<Option<Cond
         lag = condition.clone().filter(|it| it.code == Code::Lagging);
         match condition.as_ref().map(|it| it.code) {
             // The message of a rebuild stays until the first monitor replaces it.
-            None | Some(Code::Lagging | Code::Rebuilding | Code::SelfHealing) => Ok(None),
+            None | Some(Code::Starting | Code::Lagging | Code::Rebuilding | Code::SelfHealing) => Ok(None),
             // What the first monitors find may pass.
             Some(_) => Ok((first_problem.get_or_insert_with(Instant::now).elapsed() > SETTLE).then_some(condition)),
         }

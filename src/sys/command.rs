@@ -239,9 +239,9 @@ impl Command {
 }
 
 /// Starts this binary once more as `applet`, to work on after this process has ended. The new process inherits `stdout` and
-/// no other file, and the environment, which says where to log. It must start a session of its own first.
+/// no other file, and the environment, which says where to log. It must start a session of its own first. Returns its PID.
 #[expect(clippy::disallowed_methods, reason = "one of the two places that start programs")]
-pub(crate) fn respawn(applet: &str, arguments: &[String], stdout: OwnedFd) -> Result<()> {
+pub(crate) fn respawn(applet: &str, arguments: &[String], stdout: OwnedFd) -> Result<i32> {
     std::process::Command::new("/proc/self/exe")
         .arg0(applet)
         .args(arguments)
@@ -250,7 +250,7 @@ pub(crate) fn respawn(applet: &str, arguments: &[String], stdout: OwnedFd) -> Re
         .stdout(stdout)
         .stderr(Stdio::null())
         .spawn()
-        .map(|_| ())
+        .map(|child| child.id().cast_signed())
         .map_err(|error| Error::os(format!("starting {applet} in the background"), error))
 }
 

@@ -25,3 +25,4 @@ pub(crate) mod text;
 pub(crate) mod throttle;
 pub(crate) mod tls;
 pub(crate) mod tree;
+pub(crate) mod usage;

@@ -45,7 +45,8 @@ impl Process {
         Process::read(pid).filter(|process| !matches!(process.state, 'Z' | 'X' | 'x'))
     }
 
-    fn read(pid: i32) -> Option<Process> {
+    /// The same, including a zombie.
+    pub(crate) fn read(pid: i32) -> Option<Process> {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         let mut fields = fields(&stat)?.skip(1);
         let flags: u64 = fields.nth(5)?.parse().ok()?;

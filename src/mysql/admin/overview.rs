@@ -326,6 +326,13 @@ impl Member {
         self.condition.as_ref().is_some_and(|condition| condition.code == code)
     }
 
+    /// The progress of its server's startup or shutdown, while that lasts.
+    pub(crate) fn transition(&self) -> Option<&Condition> {
+        self.condition
+            .as_ref()
+            .filter(|it| matches!(it.code, Code::Starting | Code::Stopping))
+    }
+
     pub(crate) fn failure_of(&self, action: FailedAction) -> Option<&ActionFailure> {
         self.failure.as_ref().filter(|failure| failure.action == action)
     }

@@ -1,6 +1,7 @@
 //! The OCF agent: Pacemaker's actions, and the node on which they run.
 
 pub(super) mod actions;
+pub(super) mod background;
 pub(super) mod host;
 pub(super) mod readings;
 pub(super) mod replication;

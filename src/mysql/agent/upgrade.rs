@@ -39,7 +39,7 @@ pub(crate) fn launch(config: &Config, version: &str) -> Result<()> {
     ));
     let nowhere = File::options().write(true).open("/dev/null");
     let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
-    command::respawn(APPLET, &[ACTION.to_owned()], nowhere.into())
+    command::respawn(APPLET, &[ACTION.to_owned()], nowhere.into()).map(drop)
 }
 
 fn is_noted(datadir: &Path, version: &str) -> Result<bool> {

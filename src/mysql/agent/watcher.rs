@@ -38,12 +38,16 @@ pub(crate) fn ensure(context: &Context, config: &Config) -> Result<()> {
         }
         return Ok(());
     }
+    // The server is still starting, or is the previous one, which is shutting down.
+    if !server.listens_on(&config.socket) {
+        return Ok(());
+    }
     // Where a watcher cannot work, every monitor would otherwise start one.
     exits(&server)?;
     let nowhere = File::options().write(true).open("/dev/null");
     let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
     let arguments = [APPLET.to_owned(), ACTION.to_owned(), label(&server)];
-    command::respawn("baton", &arguments, nowhere.into())
+    command::respawn("baton", &arguments, nowhere.into()).map(drop)
 }
 
 /// The argument that says which server a watcher belongs to.

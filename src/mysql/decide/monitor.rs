@@ -79,6 +79,8 @@ pub(crate) enum Prospect {
     #[default]
     Unknown,
     Promotable,
+    /// Promotable as soon as a running applier has finished its backlog.
+    AfterBacklog,
     /// Promotable, with the operator's consent to a loss.
     LossAccepted,
     Refused(Reason),
@@ -235,6 +237,11 @@ fn read_only(server: &Server, view: View<'_>) -> Verdict {
             readable: verdict.readable,
             ..Verdict::replica(Some(reason), Score::Keep)
         },
+        // The same for a promotion that was postponed.
+        (Prospect::AfterBacklog, Score::Set(_)) => Verdict {
+            score: Score::Keep,
+            ..verdict
+        },
         (Prospect::LossAccepted, Score::Withdraw) if server.full_disk().is_none() => Verdict {
             score: Score::Set(score::LAST_RESORT),
             ..verdict
@@ -339,9 +346,7 @@ fn unattached(server: &Server, view: &View<'_>) -> Verdict {
         // There is a primary, or nobody knows: this node must follow it first.
         (Some(_), Prospect::Unknown) => Score::Keep,
         (Some(epoch), _) if epoch.node == view.own_name => Score::Set(score::LAST_PRIMARY),
-        (Some(_), Prospect::Promotable | Prospect::LossAccepted | Prospect::Refused(_)) => {
-            Score::Set(score::RESTARTED_COMPLETE)
-        }
+        (Some(_), _) => Score::Set(score::RESTARTED_COMPLETE),
     };
     Verdict::replica(None, score)
 }

@@ -29,10 +29,10 @@ pub(crate) enum Activity {
     },
 }
 
-/// Whether a commit has waited for its semi-sync acknowledgement since an earlier second.
+/// Whether a commit has waited since an earlier second: for its semi-sync acknowledgement or, on a replica, for its turn.
 pub(crate) fn has_stalled_commit(connection: &mut Connection) -> Result<bool> {
-    let query =
-        "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%' AND TIME > 0";
+    let query = "SELECT 1 FROM information_schema.PROCESSLIST WHERE TIME > 0 \
+        AND (STATE LIKE 'Waiting for semi-sync ACK%' OR STATE = 'Waiting for preceding transaction to commit')";
     Ok(!connection.rows(query)?.is_empty())
 }
 

@@ -76,7 +76,7 @@ pub(super) fn check(pair: &PairHost<'_>) -> Result<()> {
     }
     let nowhere = File::options().write(true).open("/dev/null");
     let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
-    command::respawn(AGENT.name, &[ACTION.to_owned()], nowhere.into())
+    command::respawn(AGENT.name, &[ACTION.to_owned()], nowhere.into()).map(drop)
 }
 
 /// The background process, in the environment of the monitor.

@@ -42,6 +42,7 @@ const LOCKED_FILES: [&str; 2] = ["ibdata1", "aria_log_control"];
 const OPEN_FILES: u64 = 1 << 20;
 /// The soft limit of a new server, as in MariaDB's systemd unit.
 const INITIAL_OPEN_FILES: u64 = 32768;
+const GREETING_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a killed process may take to end: the kernel releases its memory first.
 const DEATH: Duration = Duration::from_secs(5);
 /// A thread of a killed process that still waits for a device after this time will wait for ever.
@@ -334,7 +335,7 @@ pub(crate) fn stop(datadir: &Path, deadline: Deadline) -> Result<()> {
 /// MariaDB that hears SIGTERM before it accepts clients neither starts nor ends, whatever it hears later (seen with 10.11). Half of
 /// the time is left for one that hangs.
 fn await_service(server: &Process, patience: Deadline) {
-    let half = patience.within(patience.remaining() / 2);
+    let half = patience.within(GREETING_TIMEOUT.min(patience.remaining() / 2));
     while server.is_alive() && !server.greets() && !half.expired() {
         half.pause(Duration::from_millis(20));
     }

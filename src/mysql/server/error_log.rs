@@ -145,6 +145,16 @@ pub(crate) fn last_errors(log: &Path) -> String {
     }
 }
 
+/// The last informational message of InnoDB in the current startup or shutdown.
+pub(crate) fn last_innodb_note(log: &Path) -> Option<String> {
+    let text = files::tail(log, 1 << 14).ok()?;
+    let is_current = |line: &&str| !matches!(parse(line), Some((Event::Starting | Event::Ready, _)));
+    let lines = text.lines().rev().take_while(is_current);
+    let mut notes = lines.filter(|line| line.contains("[Note]") || line.contains("[System]"));
+    let (_, note) = notes.find_map(|line| line.split_once("InnoDB: ").or(line.split_once("[InnoDB] ")))?;
+    Some(note.chars().take(200).collect())
+}
+
 /// How far the log has been read.
 #[derive(Default)]
 pub(crate) struct Cursor {

@@ -3,6 +3,8 @@
 //! An account statement such as `GRANT` holds the ACL cache lock until its commit is acknowledged, and every login waits for that
 //! lock. So no replica can connect to acknowledge it, and the agent cannot connect to fall back. The watcher therefore keeps one
 //! session open. It decides nothing: it only runs the agent's statements.
+//!
+//! The same lock blocks a replica's logins while a replicated account statement waits for a long transaction before it.
 
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixListener;

@@ -176,7 +176,7 @@ fn without_primary(resource: &Resource<'_>, record: &Record, seen: Seen, follows
             not_following = cannot_follow(&seen, &record, epoch.as_ref(), &error);
         }
         (Prospect::Refused(reason), Some(error)) => prospect = Prospect::Refused(with_failure(reason.clone(), &error)),
-        (Prospect::Unknown | Prospect::Promotable | Prospect::LossAccepted | Prospect::Refused(_), _) => {}
+        _ => {}
     }
     let verdict = report(View {
         epoch: epoch.as_ref(),

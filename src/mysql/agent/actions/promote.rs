@@ -15,7 +15,7 @@ use crate::mysql::decide::score;
 use crate::mysql::decide::start::risk;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::Database;
-use crate::mysql::state::{Acker, Epoch, Hook, LogFile, Record, Risk, Role, Server, Thread};
+use crate::mysql::state::{Acker, Epoch, Hook, LogFile, Record, ReportedPosition, Risk, Role, Server, Thread};
 use crate::ocf::{OcfCode, Outcome, log};
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
@@ -28,6 +28,10 @@ const SURVIVOR: Duration = Duration::from_millis(50);
 const ASK: Duration = Duration::from_secs(1);
 /// How long the applier may wait for the same lock, or the receiver for a connection, before the promotion is refused.
 const BLOCKED: Duration = Duration::from_secs(5);
+/// How long a promotion waits for a backlog before it lets Pacemaker go on. A monitor offers this node again when it has caught up.
+const BACKLOG_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same while a crashed primary waits for its restart, after which it could serve again.
+const BACKLOG_TIMEOUT_AFTER_CRASH: Duration = Duration::from_secs(2);
 /// Kept back from the action's time, so that a promotion that takes too long is refused and not killed.
 const RESERVE: Duration = Duration::from_secs(3);
 
@@ -141,29 +145,57 @@ fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candi
         let position = server.gtids.resume_position().to_string();
         let standstill = resource.store.unchanged_for("applying", &position)?;
         if standstill >= BLOCKED
-            && let Some(reason) = blocked(database, &server)?
+            && let Some(reason) = unblock(database, &server, &mut unlocked, deadline)?
         {
-            match (&reason, &unlocked) {
-                // A backup, or somebody who reads. A demotion or a stop would not wait for them either.
-                (Reason::ApplierBlocked(_), None) => {
-                    log::warning(&format!(
-                        "{reason}: closing all sessions, because this node is needed as primary"
-                    ));
-                    // Readers may come back whatever became of that: this node may stay a replica.
-                    let ended = database.end_sessions(&[]);
-                    database.allow_readers().and(ended)?;
-                    unlocked = Some(deadline.within(BLOCKED));
-                }
-                (Reason::ApplierBlocked(_), Some(limit)) if !limit.expired() => {}
-                _ => return Ok(Ruling::Refused(reason)),
-            }
+            return Ok(Ruling::Refused(reason));
         }
+        let is_postponed = should_postpone(resource, candidacy, unlocked.unwrap_or(deadline).age())
+            && blocked(database, &server)?.is_none();
         let stall_limit = resource.config.apply_stall_timeout.unwrap_or(Duration::MAX);
-        if deadline.expired() || standstill.min(deadline.age()) > stall_limit {
+        if is_postponed || deadline.expired() || standstill.min(deadline.age()) > stall_limit {
             return Ok(Ruling::Refused(Reason::StillExecuting(awaited)));
         }
         // A transaction that takes long need not be checked so often.
-        resource.store.pause(pause.max(standstill / 20))?;
+        resource.store.pause(pause.max(standstill.min(BLOCKED) / 20))?;
+    }
+}
+
+/// Pacemaker restarts no server, and recovers nothing else, while a promotion runs.
+fn should_postpone(resource: &Resource<'_>, candidacy: &Candidacy, waited: Duration) -> bool {
+    let former = candidacy
+        .epoch
+        .as_ref()
+        .and_then(|epoch| candidacy.report_of(&epoch.node));
+    let has_crashed = former.is_some_and(|report| report.position == ReportedPosition::NoServer);
+    let timeout = if has_crashed {
+        BACKLOG_TIMEOUT_AFTER_CRASH
+    } else {
+        BACKLOG_TIMEOUT
+    };
+    waited >= timeout && resource.context.survives_failure() && !candidacy.loss_accepted
+}
+
+/// Ends the sessions that block the applier, once: `unlocked` is the time that this has to take effect. Returns what still blocks.
+fn unblock(
+    database: &mut dyn Database,
+    server: &Server,
+    unlocked: &mut Option<Deadline>,
+    deadline: Deadline,
+) -> Result<Option<Reason>> {
+    match (blocked(database, server)?, *unlocked) {
+        // A backup, or somebody who reads. A demotion or a stop would not wait for them either.
+        (Some(reason @ Reason::ApplierBlocked(_)), None) => {
+            log::warning(&format!(
+                "{reason}: closing all sessions, because this node is needed as primary"
+            ));
+            // Readers may come back whatever became of that: this node may stay a replica.
+            let ended = database.end_sessions(&[]);
+            database.allow_readers().and(ended)?;
+            *unlocked = Some(deadline.within(BLOCKED));
+            Ok(None)
+        }
+        (Some(Reason::ApplierBlocked(_)), Some(limit)) if !limit.expired() => Ok(None),
+        (reason, _) => Ok(reason),
     }
 }
 

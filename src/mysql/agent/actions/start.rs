@@ -1,5 +1,7 @@
 //! start: the server runs, read-only, and follows the primary if there is one. Never promotes.
 
+use std::time::Duration;
+
 use super::demote::{close, record_replica};
 use crate::error::{Error, Result};
 use crate::mysql::agent::replication::{acknowledge, follow};
@@ -10,7 +12,45 @@ use crate::mysql::server::datadir;
 use crate::mysql::state::{Damage, Epoch, Liveness, Record, Role, Server};
 use crate::ocf::{Outcome, log};
 
+/// How long a crashed primary's start waits for a promotion that Pacemaker has announced.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The cluster's epoch, or why it is unreadable.
+type FoundEpoch = Result<Option<Epoch>>;
+
 pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
+    let epoch = bring_up(resource)?;
+    if resource.is_clustered() {
+        attach(resource, &epoch);
+    } else {
+        open_without_cluster(resource)?;
+    }
+    Ok(Outcome::SUCCESS)
+}
+
+/// A crashed primary that starts before its successor is promoted commits its unreplicated transactions, and needs a rebuild.
+pub(crate) fn await_successor(resource: &Resource<'_>) {
+    let (notify, own_name) = (&resource.context.notify, resource.cluster.own_name());
+    let is_replaced = notify
+        .primary_after()
+        .is_some_and(|node| node != own_name && notify.promotes(node));
+    if is_replaced && resource.config.policy.demands_proof() {
+        let _ = resource
+            .context
+            .deadline
+            .within(SUCCESSOR_TIMEOUT)
+            .poll_expensive("the promotion", || {
+                Ok(resource
+                    .cluster
+                    .epoch()?
+                    .is_none_or(|epoch| epoch.node != own_name)
+                    .then_some(()))
+            });
+    }
+}
+
+/// Ends with a read-only server that replicates from no node.
+pub(crate) fn bring_up(resource: &Resource<'_>) -> Result<FoundEpoch> {
     let record = record_of_data(resource)?;
     let epoch = match resource.cluster.epoch() {
         Err(error) if !error.is_unreadable() => return Err(error),
@@ -41,12 +81,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     if let Err(error) = upgrade::launch(resource.config, &server.version) {
         log::warning(&error.to_string());
     }
-    match &epoch {
-        Err(error) => log::warning(&format!("cannot start replication yet: {error}")),
-        Ok(_) if resource.is_clustered() => attach(resource, known),
-        Ok(_) => open_without_cluster(resource, &record)?,
-    }
-    Ok(Outcome::SUCCESS)
+    Ok(epoch)
 }
 
 /// This node's record, or a new one if somebody replaced the data.
@@ -81,12 +116,7 @@ fn record_of_data(resource: &Resource<'_>) -> Result<Record> {
 
 /// Notes what must be known even if the launch is interrupted. Returns how to recover: without a copy of the binary log's end,
 /// nothing is removed from it.
-fn before_launch(
-    resource: &Resource<'_>,
-    recovery: Recovery,
-    record: &Record,
-    epoch: &Result<Option<Epoch>>,
-) -> Result<Recovery> {
+fn before_launch(resource: &Resource<'_>, recovery: Recovery, record: &Record, epoch: &FoundEpoch) -> Result<Recovery> {
     let replicated = replicated(record, epoch.as_ref().ok().and_then(Option::as_ref));
     let copied = match recovery {
         Recovery::Truncate => log::phase("back up binary log", || {
@@ -147,7 +177,11 @@ fn make_replica(resource: &Resource<'_>, server: &Server) -> Result<()> {
 
 /// Follows the primary that Pacemaker names. If there is none, or it cannot be reached yet, the next notification or monitor
 /// attaches this server.
-fn attach(resource: &Resource<'_>, epoch: Option<&Epoch>) {
+pub(crate) fn attach(resource: &Resource<'_>, epoch: &FoundEpoch) {
+    let epoch = match epoch {
+        Ok(epoch) => epoch.as_ref(),
+        Err(error) => return log::warning(&format!("cannot start replication yet: {error}")),
+    };
     let primary = resource.context.notify.primary_now();
     let Some(primary) = primary.filter(|primary| *primary != resource.cluster.own_name()) else {
         return;
@@ -168,9 +202,9 @@ fn attach(resource: &Resource<'_>, epoch: Option<&Epoch>) {
 }
 
 /// A server without a cluster accepts writes, unless it ever was part of a replicated set.
-fn open_without_cluster(resource: &Resource<'_>, record: &Record) -> Result<()> {
+fn open_without_cluster(resource: &Resource<'_>) -> Result<()> {
     let server = resource.observe()?;
-    if record.last_opened() > 0 || server.link.is_some() {
+    if resource.store.record()?.last_opened() > 0 || server.link.is_some() {
         log::warning("this server has been part of a replication cluster: it stays read-only until it is promoted");
         return Ok(());
     }

@@ -27,23 +27,47 @@ pub(crate) fn run(context: &Context) -> Result<Outcome> {
             "datadir=\"{shown}\" is not an absolute path: cannot verify that the server is stopped"
         )));
     }
-    if let Liveness::Running(server) = daemon::find(datadir)? {
-        if !server.is_frozen() && !server.is_ending() {
-            prepare(context);
-        }
-        log::phase("stop server", || daemon::stop(datadir, context.deadline))?;
-    }
+    shut_down(context, datadir)?;
     if context.promotable {
         // What Pacemaker thinks of this node must not keep the server running, so this comes last.
-        let withdrawn = Cluster::open(context).and_then(|cluster| withdraw(context, &cluster));
-        if let Err(error) = withdrawn {
-            log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
-        }
+        withdraw(context);
     }
     if let Err(error) = owner::release(datadir) {
         log::warning(&error.to_string());
     }
     Ok(Outcome::SUCCESS)
+}
+
+/// The server is gone when this returns.
+pub(crate) fn shut_down(context: &Context, datadir: &Path) -> Result<()> {
+    let Liveness::Running(server) = daemon::find(datadir)? else {
+        return Ok(());
+    };
+    if !server.is_frozen() && !server.is_ending() {
+        prepare(context);
+    }
+    log::phase("stop server", || daemon::stop(datadir, context.deadline))
+}
+
+/// Makes sure that the server gets no more transactions, and that no failover will need it.
+pub(crate) fn isolate(context: &Context, config: &Config) -> Result<()> {
+    if !matches!(daemon::find(&config.datadir)?, Liveness::Running(server) if !server.is_frozen()) {
+        return Err(Error::State("the server cannot answer".to_owned()));
+    }
+    let host = Host::open(context, config, Some(ANSWER))?;
+    let resource = host.resource();
+    let server = resource.server.connect()?.observe()?;
+    if !server.fully_read_only {
+        return Err(Error::State("the server is writable".to_owned()));
+    }
+    if server.link.is_none() {
+        return Ok(());
+    }
+    resource.server.stop_receiver()?;
+    match resource.cluster.epoch()? {
+        Some(epoch) => acknowledge::withdraw(&resource, &epoch),
+        None => Ok(()),
+    }
 }
 
 /// Lets a replica execute what it received, and ends what would delay the shutdown. The server is stopped whatever fails here.
@@ -72,8 +96,14 @@ fn complete(context: &Context) -> Result<()> {
     acknowledge::complete(&host.resource())
 }
 
+pub(crate) fn withdraw(context: &Context) {
+    if let Err(error) = Cluster::open(context).and_then(|cluster| withdraw_attributes(context, &cluster)) {
+        log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
+    }
+}
+
 /// Tries all of it, and reports the first that failed.
-fn withdraw(context: &Context, cluster: &Cluster) -> Result<()> {
+fn withdraw_attributes(context: &Context, cluster: &Cluster) -> Result<()> {
     let params = context.parameters(Strictness::DefaultForReloadable);
     let score = cluster.withdraw_score();
     let reader = cluster.set_reader_attribute(params.text("reader_attribute"), "0");

@@ -37,6 +37,6 @@ impl Host<'_> {
             "--resource",
             self.instance(),
         ];
-        command::respawn("baton", &arguments.map(str::to_owned), log.into())
+        command::respawn("baton", &arguments.map(str::to_owned), log.into()).map(drop)
     }
 }

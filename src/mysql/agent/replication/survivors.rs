@@ -10,7 +10,7 @@ use crate::mysql::decide::candidacy::Candidacy;
 use crate::mysql::decide::completeness::{incompleteness, is_sole_survivor, report_for};
 use crate::mysql::decide::monitor::Prospect;
 use crate::mysql::decide::promote::{Promotion, next_step};
-use crate::mysql::state::{Epoch, PositionReport, ReportedPosition, Request, Server};
+use crate::mysql::state::{Epoch, PositionReport, ReportedPosition, Request, Server, Thread};
 
 /// How long a report may take to arrive after every survivor has sent it.
 const REPORTS: Duration = Duration::from_secs(3);
@@ -60,7 +60,19 @@ pub(crate) fn prospect(resource: &Resource<'_>, server: &Server, epoch: Option<&
     Ok(match next_step(server, &record, source.as_deref(), &candidacy) {
         Promotion::Refuse(reason) => Prospect::Refused(reason),
         _ if candidacy.loss_accepted => Prospect::LossAccepted,
+        step if awaits_applier(resource, &step)? => Prospect::AfterBacklog,
         _ => Prospect::Promotable,
+    })
+}
+
+/// Whether a promotion could only wait. An applier that waits for a lock needs the promotion, which ends the lock's session.
+fn awaits_applier(resource: &Resource<'_>, step: &Promotion) -> Result<bool> {
+    Ok(match step {
+        Promotion::Wait { .. } => resource.server.connect()?.lock_blocking_applier()?.is_none(),
+        Promotion::Await { from, .. } => resource.cluster.ask(from, ASK).is_ok_and(|survivor| {
+            !survivor.gtids.pending().is_empty() && survivor.link.is_some_and(|link| link.applier == Thread::Running)
+        }),
+        _ => false,
     })
 }
 

@@ -1,0 +1,137 @@
+//! What an action and its background worker know about each other: files that last until the next boot.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::store::{encode, load_file, save_file};
+use crate::error::{Error, Result};
+use crate::ocf::{OcfCode, Outcome};
+use crate::sys::command;
+use crate::sys::files::{self, RUN_DIRECTORY};
+use crate::sys::process::Process;
+
+/// The hidden action under which this binary runs as a worker.
+pub(crate) const ACTION: &str = "background";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Task {
+    Start,
+    Stop,
+}
+
+/// A worker's argument.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Order {
+    pub(super) task: Task,
+    /// The worker that must finish first.
+    pub(super) after: Option<Process>,
+}
+
+/// The last job of a resource.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Job {
+    pub(super) task: Task,
+    pub(super) worker: Process,
+    /// Its action has returned without waiting for the end.
+    pub(super) is_detached: bool,
+}
+
+/// How far a worker has come.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "stage")]
+pub(super) enum Stage {
+    Begun,
+    /// The server is read-only, and receives no transactions.
+    Isolated,
+    Succeeded,
+    Failed(Failure),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Failure {
+    code: OcfCode,
+    pub(super) reason: String,
+    needs_rebuild: bool,
+}
+
+impl Failure {
+    pub(super) fn of(error: &Error) -> Failure {
+        Failure {
+            code: error.code(),
+            reason: error.to_string(),
+            needs_rebuild: matches!(error.cause(), Error::NeedsRebuild(_)),
+        }
+    }
+
+    pub(super) fn into_result(self) -> Result<Outcome> {
+        match self.code {
+            _ if self.needs_rebuild => Err(Error::NeedsRebuild(self.reason)),
+            OcfCode::ErrInstalled | OcfCode::ErrPermission => Ok(Outcome::because(self.code, self.reason)),
+            _ => Err(Error::State(self.reason)),
+        }
+    }
+}
+
+pub(super) fn file(instance: &str, name: &str) -> PathBuf {
+    Path::new(RUN_DIRECTORY).join(format!("{instance}.{name}"))
+}
+
+fn stage_file(instance: &str, pid: i32) -> PathBuf {
+    file(instance, &format!("job-{pid}"))
+}
+
+impl Stage {
+    /// Called by the worker.
+    pub(super) fn report(&self, instance: &str) -> Result<()> {
+        save_file(&stage_file(instance, std::process::id().cast_signed()), self)
+    }
+}
+
+impl Job {
+    pub(super) fn last(instance: &str) -> Option<Job> {
+        load_file(&file(instance, "job")).ok().flatten()
+    }
+
+    pub(super) fn running(instance: &str) -> Option<Job> {
+        Job::last(instance).filter(|job| job.worker.is_alive())
+    }
+
+    /// Starts a worker, which begins when the previous one has finished.
+    pub(super) fn queue(instance: &str, task: Task) -> Result<Job> {
+        let after = Job::running(instance).map(|job| job.worker);
+        let arguments = ["mysql".to_owned(), ACTION.to_owned(), encode(&Order { task, after })?];
+        let nowhere = File::options().write(true).open("/dev/null");
+        let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
+        let worker = Process::read(command::respawn("baton", &arguments, nowhere.into())?);
+        let worker = worker.ok_or_else(|| Error::State("the background process is not in /proc".to_owned()))?;
+        let job = Job {
+            task,
+            worker,
+            is_detached: false,
+        };
+        save_file(&file(instance, "job"), &job)?;
+        Ok(job)
+    }
+
+    pub(super) fn stage(&self, instance: &str) -> Stage {
+        load_file(&stage_file(instance, self.worker.pid))
+            .ok()
+            .flatten()
+            .unwrap_or(Stage::Begun)
+    }
+
+    pub(super) fn detach(mut self, instance: &str) -> Result<()> {
+        self.is_detached = true;
+        save_file(&file(instance, "job"), &self)
+    }
+
+    /// Forgets a job whose worker has exited, and returns its last stage.
+    pub(super) fn finish(self, instance: &str) -> Result<Stage> {
+        let stage = self.stage(instance);
+        files::remove(&file(instance, "job"))?;
+        files::remove(&stage_file(instance, self.worker.pid))?;
+        Ok(stage)
+    }
+}

@@ -1,0 +1,190 @@
+//! The process that starts or stops the server, for as long as that makes progress. It publishes the progress for `baton status`.
+
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::{Duration, Instant};
+
+use super::job::{Failure, Order, Stage, Task};
+use crate::cluster::Cluster;
+use crate::cluster::store::encode;
+use crate::code::Code;
+use crate::error::{Error, Result};
+use crate::format;
+use crate::mysql::agent::actions::{start, stop};
+use crate::mysql::agent::host::{Host, fact};
+use crate::mysql::config::{Config, PARAMS};
+use crate::mysql::server::{daemon, error_log};
+use crate::mysql::state::{Condition, Liveness};
+use crate::ocf::env::{Context, Env};
+use crate::ocf::log;
+use crate::output;
+use crate::sys::deadline::Deadline;
+use crate::sys::usage::Usage;
+
+const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const REPORT_INTERVAL: Duration = Duration::from_secs(2);
+/// The background threads of a server that hangs in its shutdown do less than this between two reports.
+const MIN_CPU_MS: u64 = 200;
+const MIN_BYTES: u64 = 16 << 10;
+
+struct Worker {
+    context: Context,
+    config: Config,
+    order: Order,
+    /// The timeout of the operation, which limits the time without progress.
+    stall_timeout: Duration,
+    has_killed_server: AtomicBool,
+}
+
+/// Runs in the environment of the action that started it.
+pub(crate) fn main(order: Option<&String>) -> ExitCode {
+    let env = Env::from_process();
+    log::open(&env, "mysql");
+    match Worker::new(env, order.map_or("", String::as_str)).and_then(|worker| worker.run()) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            log::error(&format!("background process: {error}"));
+            ExitCode::FAILURE
+        }
+    }
+}
+
+impl Worker {
+    fn new(env: Env, order: &str) -> Result<Worker> {
+        nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
+        let mut context = Context::new(env, PARAMS)?;
+        Ok(Worker {
+            stall_timeout: std::mem::replace(&mut context.deadline, Deadline::after(NO_DEADLINE)).remaining(),
+            order: format::value(order).map_err(|defect| Error::State(format!("invalid argument: {defect}")))?,
+            config: Config::from(&context)?,
+            context,
+            has_killed_server: AtomicBool::new(false),
+        })
+    }
+
+    fn run(&self) -> Result<()> {
+        Stage::Begun.report(&self.context.instance)?;
+        let cluster = Cluster::open(&self.context)?;
+        let attribute = fact(&self.context.instance, "condition");
+        let (sender, done) = channel();
+        let (mut usage, mut progressed_at) = (Usage::default(), Instant::now());
+        let result = std::thread::scope(|scope| {
+            scope.spawn(move || sender.send(self.work()));
+            loop {
+                match done.recv_timeout(REPORT_INTERVAL) {
+                    Ok(result) => return result,
+                    Err(RecvTimeoutError::Disconnected) => return Err(Error::State("internal error".to_owned())),
+                    Err(RecvTimeoutError::Timeout) => {}
+                }
+                let earlier = std::mem::replace(&mut usage, self.server_usage());
+                if self.is_progress(earlier, usage) {
+                    progressed_at = Instant::now();
+                }
+                if !self.is_queued() {
+                    let _ = encode(&self.condition(usage)).and_then(|text| cluster.set_private(&attribute, &text));
+                }
+                if progressed_at.elapsed() > self.stall_timeout {
+                    progressed_at = Instant::now();
+                    self.kill_server();
+                }
+            }
+        });
+        let stage = match result {
+            Ok(()) => Stage::Succeeded,
+            Err(_) if self.has_killed_server.load(Ordering::Relaxed) => Stage::Failed(Failure::of(&self.stall())),
+            Err(error) => Stage::Failed(Failure::of(&error)),
+        };
+        stage
+            .report(&self.context.instance)
+            .and(cluster.reset_private(&attribute))
+    }
+
+    fn is_queued(&self) -> bool {
+        self.order.after.as_ref().is_some_and(|worker| worker.is_alive())
+    }
+
+    fn work(&self) -> Result<()> {
+        let (context, config) = (&self.context, &self.config);
+        while self.is_queued() {
+            context.deadline.pause(POLL_INTERVAL);
+        }
+        if self.order.task == Task::Start {
+            let host = Host::open(context, config, Some(self.stall_timeout))?;
+            start::await_successor(&host.resource());
+            return start::bring_up(&host.resource()).map(drop);
+        }
+        // A server that the previous worker has started is isolated already.
+        if self.order.after.is_none() && stop::isolate(context, config).is_ok() {
+            Stage::Isolated.report(&context.instance)?;
+        }
+        stop::shut_down(context, &config.datadir)
+    }
+
+    fn server_usage(&self) -> Usage {
+        match daemon::find(&self.config.datadir) {
+            Ok(Liveness::Running(server)) => server.usage(),
+            Ok(Liveness::Absent) | Err(_) => Usage::default(),
+        }
+    }
+
+    /// For a start, any sign of life counts: after a kill, it would only begin again.
+    fn is_progress(&self, earlier: Usage, now: Usage) -> bool {
+        let cpu_ms = (now.user_ms + now.system_ms).abs_diff(earlier.user_ms + earlier.system_ms);
+        match self.order.task {
+            Task::Start => now != earlier,
+            Task::Stop => {
+                cpu_ms >= MIN_CPU_MS
+                    || now
+                        .disk_bytes
+                        .abs_diff(earlier.disk_bytes)
+                        .max(now.file_bytes.abs_diff(earlier.file_bytes))
+                        >= MIN_BYTES
+            }
+        }
+    }
+
+    fn stall(&self) -> Error {
+        let (seconds, log) = (self.stall_timeout.as_secs(), self.config.log.display());
+        Error::State(format!(
+            "killing the server, which has made no progress for {seconds} s; see {log}"
+        ))
+    }
+
+    fn kill_server(&self) {
+        log::error(&self.stall().to_string());
+        self.has_killed_server.store(true, Ordering::Relaxed);
+        if let Err(error) = daemon::kill(&self.config.datadir, Deadline::after(self.stall_timeout)) {
+            log::error(&error.to_string());
+        }
+    }
+
+    fn condition(&self, usage: Usage) -> Condition {
+        let mut condition = self.order.task.condition();
+        let (seconds, bytes) = (
+            self.context.deadline.age().as_secs(),
+            usage.disk_bytes.max(usage.file_bytes),
+        );
+        condition.reason += &format!(" ({seconds} s so far; it has read and written {})", output::size(bytes));
+        if let Some(note) = error_log::last_innodb_note(&self.config.log) {
+            condition.reason += &format!(". InnoDB's last message: {}", output::printable(&note));
+        }
+        condition
+    }
+}
+
+impl Task {
+    pub(super) fn condition(self) -> Condition {
+        let (code, reason) = match self {
+            Task::Start => (Code::Starting, "the server is starting"),
+            Task::Stop => (Code::Stopping, "the server is shutting down"),
+        };
+        Condition {
+            reason: reason.to_owned(),
+            quarantined: false,
+            cure: None,
+            code,
+        }
+    }
+}
