@@ -51,8 +51,9 @@ pub(crate) trait LocalServer {
     fn make_read_only(&self) -> Result<()>;
     /// Kills the server. It is gone when this returns.
     fn kill(&self) -> Result<()>;
-    /// Copies a crashed primary's binary log after `replicated`, because crash recovery may remove transactions from it.
-    fn copy_binlog_tail(&self, record: &Record, replicated: &Position) -> Result<()>;
+    /// Archives the end of a crashed primary's binary log, which the primary of `epoch` lacks. MariaDB's crash recovery then
+    /// removes it. On MySQL, this call does.
+    fn prepare_truncation(&self, record: &Record, epoch: &Epoch) -> Result<()>;
 
     /// Stops receiver and applier, also while the receiver tries to reach a host that is off, or a worker is blocked.
     fn stop_replication(&self, database: &mut dyn Database) -> Result<()>;

@@ -191,6 +191,15 @@ pub(crate) fn append_regular(path: &Path) -> std::io::Result<File> {
     regular(no_link().append(true).create(true), path)
 }
 
+/// Shortens a regular file durably. Refuses one with a second name, which another account may have linked there.
+pub(crate) fn truncate(path: &Path, length: u64) -> std::io::Result<()> {
+    let file = regular(no_link().write(true), path)?;
+    if file.metadata()?.nlink() != 1 {
+        return Err(std::io::Error::other("the file has several hard links"));
+    }
+    file.set_len(length).and_then(|()| file.sync_all())
+}
+
 fn regular(options: &mut OpenOptions, path: &Path) -> std::io::Result<File> {
     // Without O_NONBLOCK, opening a pipe would wait for its other end.
     let flags = OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK;

@@ -43,4 +43,5 @@ mod rows;
 mod stalls;
 mod statements;
 mod switchover;
+mod tail;
 mod upgrade;

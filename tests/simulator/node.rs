@@ -195,7 +195,7 @@ impl LocalServer for FakeNode {
     }
 
     /// A copy: nobody decides by it.
-    fn copy_binlog_tail(&self, _record: &Record, _replicated: &Position) -> Result<()> {
+    fn prepare_truncation(&self, _record: &Record, _epoch: &crate::mysql::state::Epoch) -> Result<()> {
         Ok(())
     }
 

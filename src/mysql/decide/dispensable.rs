@@ -82,6 +82,11 @@ pub(crate) fn compare(mine: &Server, record: &Record, primary: &Server, epoch: &
     if lacking.is_empty() {
         return Some((replicated, Surplus::Nothing));
     }
+    // InnoDB had committed them, so truncating the binary log did not roll them back.
+    if was_succeeded(record, epoch) && record.truncated.reaches(&lacking) {
+        let count = usize::try_from(lacking.count_beyond(&Position::default())).ok()?;
+        return Some((replicated, Surplus::Uncommitted(count)));
+    }
     arrived_late(&lacking, record, epoch).then_some((replicated, Surplus::ReceivedLate))
 }
 

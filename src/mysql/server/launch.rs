@@ -146,6 +146,10 @@ fn possible(context: &Context, config: &Config, recovery: Recovery) -> Result<Re
         return Ok(Recovery::Commit);
     }
     let product = daemon::product(&daemon::binary(config)?, context.deadline)?;
+    // MySQL's binary log has been truncated already.
+    if product.family == Family::MySql {
+        return Ok(Recovery::Commit);
+    }
     if !product.can_truncate() {
         log::warning(
             "this server version cannot remove uncommitted transactions from its binary log: the node may be \

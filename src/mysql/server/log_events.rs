@@ -5,6 +5,7 @@ mod event;
 mod outline;
 mod sample;
 mod tagged;
+mod tail;
 
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};
@@ -20,6 +21,7 @@ use crate::sys::deadline::Deadline;
 use crate::sys::files;
 pub(crate) use event::{Event, RowChange};
 pub(crate) use outline::{Outline, outline};
+pub(crate) use tail::{Tail, tail};
 
 pub(crate) const MAGIC: [u8; 4] = *b"\xfebin";
 /// Timestamp (4 bytes), type (1), server ID (4), length (4), offset of the next event (4), flags (2).

@@ -56,6 +56,9 @@ pub(crate) struct Record {
     /// Crash recovery removed unconfirmed transactions of this former primary. Until it has them again, it must follow as an
     /// acker: otherwise MariaDB skips them in silence when it receives them.
     pub(crate) dropped_tail: bool,
+    /// The transactions that the agent archived and removed from this MySQL server's binary log; empty once it follows.
+    #[serde(skip_serializing_if = "Position::is_empty")]
+    pub(crate) truncated: Position,
     /// The [`Epoch::generation`] that this node's data belongs to.
     pub(crate) generation: u64,
     /// The newest binary log file seen since this node was promoted; none once it follows another node.

@@ -7,7 +7,7 @@ use crate::error::{Error, Result};
 use crate::mysql::agent::replication::{acknowledge, follow};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::agent::upgrade;
-use crate::mysql::decide::start::{Recovery, damage, lost_applied_rows, recovery, replicated};
+use crate::mysql::decide::start::{Recovery, damage, lost_applied_rows, recovery};
 use crate::mysql::server::datadir;
 use crate::mysql::state::{Damage, Epoch, Liveness, Record, Role, Server};
 use crate::ocf::{Outcome, log};
@@ -117,19 +117,16 @@ fn record_of_data(resource: &Resource<'_>) -> Result<Record> {
 /// Notes what must be known even if the launch is interrupted. Returns how to recover: without a copy of the binary log's end,
 /// nothing is removed from it.
 fn before_launch(resource: &Resource<'_>, recovery: Recovery, record: &Record, epoch: &FoundEpoch) -> Result<Recovery> {
-    let replicated = replicated(record, epoch.as_ref().ok().and_then(Option::as_ref));
-    let copied = match recovery {
-        Recovery::Truncate => log::phase("back up binary log", || {
-            resource.server.copy_binlog_tail(record, &replicated)
+    let copied = match (recovery, epoch) {
+        (Recovery::Truncate, Ok(Some(epoch))) => log::phase("back up binary log", || {
+            resource.server.prepare_truncation(record, epoch)
         }),
-        Recovery::Commit => Ok(()),
+        _ => Ok(()),
     };
     let recovery = match copied {
         Ok(()) => recovery,
         Err(error) => {
-            log::error(&format!(
-                "cannot back up the binary log, so it will not be truncated: {error}"
-            ));
+            log::error(&format!("the binary log will not be truncated: {error}"));
             Recovery::Commit
         }
     };

@@ -16,6 +16,7 @@ mod record;
 mod recover;
 mod server;
 pub(crate) mod store;
+mod truncate;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

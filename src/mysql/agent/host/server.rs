@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::{Host, store};
 use crate::error::{Error, Result};
-use crate::mysql::decide::start::Recovery;
+use crate::mysql::decide::start::{Recovery, replicated};
+use crate::mysql::dialect::Family;
 use crate::mysql::dialect::rescue::Rescue;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{BackupNote, Database, LocalServer, Source, Store};
@@ -117,12 +118,16 @@ impl LocalServer for Host<'_> {
         daemon::kill(&self.config.datadir, self.context.deadline)
     }
 
-    fn copy_binlog_tail(&self, record: &Record, replicated: &Position) -> Result<()> {
+    fn prepare_truncation(&self, record: &Record, epoch: &Epoch) -> Result<()> {
         let deadline = self.context.deadline.within(self.context.deadline.remaining() / 4);
         let product = daemon::product(&daemon::binary(self.config)?, self.context.deadline)?;
-        match product.can_truncate() {
-            true => binlog_copy::copy_tail(&store::directory(self.instance()), record, replicated, deadline),
-            false => Ok(()),
+        match product.family {
+            Family::MySql => self.truncate_binlog(record, epoch, deadline),
+            Family::MariaDb if product.can_truncate() => {
+                let replicated = replicated(record, Some(epoch));
+                binlog_copy::copy_tail(&store::directory(self.instance()), record, &replicated, deadline)
+            }
+            Family::MariaDb => Ok(()),
         }
     }
 

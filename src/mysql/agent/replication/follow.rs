@@ -252,6 +252,7 @@ fn remember_following(record: &mut Record, own_transactions: Position, epoch: Op
     record.quarantined = false;
     record.damage = None;
     record.primary_binlog = None;
+    record.truncated = Position::default();
     record.demoted_at = Position::default();
     record.received_at_promotion = Position::default();
     record.generation = epoch.map_or(0, |epoch| epoch.generation);
