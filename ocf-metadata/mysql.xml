@@ -281,11 +281,37 @@ only if it has every transaction. A duration such as 500ms, 5s or 2min; a plain 
 <parameter name="apply_stall_timeout" required="0" reloadable="1">
 <longdesc lang="en">
 A promotion first applies the relay log. If no transaction is committed for this long, the promotion is refused and
-retried later. If empty, the promotion waits up to the timeout of the promote operation, which suits large transactions.
+retried later. Rarely needed: with on-fail=demote, a promotion that waits for more than 10 s is postponed anyway.
 A duration such as 500ms, 5s or 2min; a plain number means seconds.
 </longdesc>
 <shortdesc lang="en">Timeout for a stalled relay log during promotion</shortdesc>
 <content type="string" default=""/>
+</parameter>
+<parameter name="max_ack_latency" required="0" reloadable="1">
+<longdesc lang="en">
+If semi-sync acknowledgements keep taking longer than this, the primary falls back to asynchronous replication until its
+replica is fast again. 0 turns this off; baton setup sets 75ms.
+A duration such as 500ms, 5s or 2min; a plain number means seconds.
+</longdesc>
+<shortdesc lang="en">Latency from which commits stop waiting for a replica</shortdesc>
+<content type="string" default="0"/>
+</parameter>
+<parameter name="max_probe_latency" required="0" reloadable="1">
+<longdesc lang="en">
+If the primary's own probes keep taking longer than this, its load does not explain it, and a semi-sync replica is fast,
+that replica takes over. 0 turns this off; baton setup sets 50ms.
+A duration such as 500ms, 5s or 2min; a plain number means seconds.
+</longdesc>
+<shortdesc lang="en">Latency from which a slow primary is replaced</shortdesc>
+<content type="string" default="0"/>
+</parameter>
+<parameter name="warmup_timeout" required="0" reloadable="1">
+<longdesc lang="en">
+How long a replica may load the pages of the primary's InnoDB buffer pool: before a switchover, and every ten minutes.
+0 turns both off. A duration such as 500ms, 5s or 2min; a plain number means seconds.
+</longdesc>
+<shortdesc lang="en">Time limit for a buffer pool warm-up</shortdesc>
+<content type="string" default="60s"/>
 </parameter>
 <parameter name="hang_timeout" required="0" reloadable="1">
 <longdesc lang="en">

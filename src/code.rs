@@ -37,6 +37,8 @@ pub(crate) enum Code {
     TooManyConnections,
     TlsFailed,
     EventsStopped,
+    SlowNode,
+    HighLatency,
     // Replication.
     TooFewReplicas,
     CommitsWaiting,
@@ -139,6 +141,8 @@ pub(crate) enum Code {
     UnsafeTables,
     Tuning,
     NoSelfHealing,
+    SlowNodesIgnored,
+    NoPrimaryKey,
     NoRoomToRebuild,
     OtherChannel,
     // From a release that has no code for the problem, or one that this release does not know.

@@ -20,6 +20,7 @@ use crate::platform::firewall;
 use crate::services::fence_check::FenceCheck;
 use crate::services::heal::Healer;
 use crate::services::report::Publisher;
+use crate::services::warmup::Refresher;
 use crate::services::{absent_peer, fallback};
 use crate::sys::deadline::Deadline;
 
@@ -70,6 +71,7 @@ struct Worker {
     log: LogWatch,
     publisher: Publisher,
     fence_check: FenceCheck,
+    warmup: Refresher,
     fallback: Option<JoinHandle<()>>,
     /// A thread of its own, because a rebuild takes long.
     backups: Option<JoinHandle<()>>,
@@ -99,6 +101,7 @@ impl Worker {
             self.fallback
                 .get_or_insert_with(|| std::thread::spawn(move || fallback::run(&resource, &node)));
             absent_peer::step(context)?;
+            self.warmup.step(context)?;
         }
         if context.cluster.is_err() {
             return Ok(());

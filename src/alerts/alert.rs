@@ -155,6 +155,7 @@ pub(super) fn problem_title(kind: ProblemKind, node: Option<&str>) -> String {
         ProblemKind::DataDiffers => "Data differs between the nodes",
         ProblemKind::RepeatedFailovers => "Repeated failovers",
         ProblemKind::Backup => "Backup failing",
+        ProblemKind::SlowNode => "Slow node",
         ProblemKind::Other => "Cluster degraded",
     };
     node.map_or(what.to_owned(), |node| format!("{what}: {node}"))

@@ -214,6 +214,9 @@ enum Command {
     /// Do the primary's part of a switchover to this node
     #[command(hide = true)]
     Drain { to: String },
+    /// Do this node's part of the buffer pool warm-up before a switchover
+    #[command(hide = true)]
+    WarmUp { primary: String },
     /// Keep the health snapshot current, and send alerts (baton-observer.service)
     #[command(hide = true)]
     Observe {
@@ -381,6 +384,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::AcceptLoss { lost, .. } => loss::accept(&mut context()?, lost.as_deref()),
         Command::ConfirmOff { node, consent } => loss::confirm_off(&mut context()?, node, consent.yes),
         Command::Drain { to } => switchover::drain::serve(&mut context()?, to),
+        Command::WarmUp { primary } => switchover::warmup::serve(&context()?, primary),
         Command::Handover => standby::handover(limit),
     }
 }

@@ -22,6 +22,7 @@ const fn rule(words: &'static [&'static str], phase: &'static str, says: &'stati
 pub(crate) const WITHDRAWN: &str = "score withdrawn by ";
 pub(crate) const ASKED: &str = "switchover requested by ";
 pub(crate) const CUT_OFF: &str = "failed connectivity check reported by ";
+pub(crate) const SLOW: &str = "too slow";
 pub(crate) const LOST: &str = "a node is lost";
 /// Its text is the seconds for which a primary's monitors waited for the server or the network before they gave up.
 pub(crate) const TIMED_OUT: &str = "timed out";
@@ -66,6 +67,7 @@ const RULES: &[Rule] = &[
     rule(&["Setting baton-{db}-waited[{node}", "-> "], TIMED_OUT, ""),
     rule(&["Setting master-{db}[{node}", "-> 900000 | from "], "noticed", ASKED),
     rule(&["Setting master-{db}[{node}", "-> 30000 | from "], "noticed", CUT_OFF),
+    rule(&["Setting baton-{db}-slow[{node}", " | from "], SLOW, ""),
     rule(&["Setting master-{db}[{node}", "-> 100000 | from "], "serving", SERVING),
     rule(
         &["pacemaker-controld", "Node {node}", "state is now lost"],

@@ -1,24 +1,30 @@
 //! How long a failover would take now, and what a replica with a backlog is doing, in words.
 
-use crate::mysql::admin::overview::{Backlog, LongTransaction};
+use crate::mysql::admin::overview::{Backlog, LongTransaction, Member};
+use crate::mysql::history::Promotion;
 
 /// From a crash, which the watcher reports at once, to the first write on a successor without a backlog. Rounded up from
 /// docs/performance.md.
 const FAILOVER_SECONDS: u64 = 1;
 
-/// Seconds without writes if the primary's server crashed now; none if the backlog's duration is unknown.
-pub(crate) fn failover_seconds(backlog: Option<&Backlog>) -> Option<u64> {
-    let drain = match backlog {
-        Some(backlog) => backlog.seconds_left?,
-        None => 0,
-    };
-    Some(FAILOVER_SECONDS + drain)
+/// Seconds without writes if the primary's server crashed now, as in the last such failover. With a backlog, that depends on how
+/// long the crash recovery takes, which nothing shows in advance.
+pub(crate) fn failover_seconds(successor: &Member, history: &[Promotion]) -> Option<u64> {
+    if successor.is_behind || successor.backlog.is_some() {
+        return None;
+    }
+    let last = history.iter().rev().find_map(Promotion::crash_pause);
+    Some(
+        last.map_or(0, |pause| pause.as_secs_f64().round() as u64)
+            .max(FAILOVER_SECONDS),
+    )
 }
 
 pub(crate) fn estimate(seconds: Option<u64>) -> String {
     match seconds {
         Some(seconds) => format!("Estimated failover time: {seconds} s, plus detection and fencing for a lost node."),
-        None => "Estimated failover time: unknown until the replica makes progress on its backlog.".to_owned(),
+        None => "Estimated failover time: unknown. Writes would resume when the replica has applied its backlog, or the primary \
+            has restarted.".to_owned(),
     }
 }
 

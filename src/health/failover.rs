@@ -61,7 +61,9 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
         let (obstacle, is_reported) = match (&takeover, serving) {
             // The agent's reason would advise starting that primary, or giving it up.
             (Takeover::Refused(reason), Some(primary)) if reason.code() == Code::NotProven => {
-                let is_behind = !member.acknowledges || member.backlog.is_some();
+                let latency = overview.member(primary).and_then(|it| it.latency.as_ref());
+                let is_behind = (!member.acknowledges || member.backlog.is_some())
+                    && !latency.is_some_and(|it| it.excludes_replicas);
                 // A replica registers for semi-sync in its monitor.
                 let is_monitored = !context.configuration.is_in_maintenance(&context.resource.id, node);
                 let text = if is_monitored && member.replicates() && is_behind && member.notices.full_disk.is_none() {
@@ -77,7 +79,7 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
             (Takeover::Safe | Takeover::Unproven, _) => (held_back(context, member), false),
         };
         let mut score = context.score(node);
-        if score != Some(score::REPLICA_NEWER.into()) {
+        if score != Some(score::REPLICA_NEWER.into()) && score != Some(score::REPLICA_SLOW.into()) {
             score = score.max(member.next_score());
         }
         score = with_preference(context, node, score);

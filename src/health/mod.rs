@@ -13,6 +13,7 @@ pub(crate) mod failover;
 pub(crate) mod fence_paths;
 pub(crate) mod healing;
 mod hooks;
+mod latency;
 mod node_reports;
 pub(crate) mod notices;
 pub(crate) mod problems;

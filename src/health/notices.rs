@@ -18,6 +18,7 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
             continue;
         }
         found.extend(super::hooks::notices(context, member));
+        found.extend(super::latency::notice(context, overview, member));
         if let Some(binary) = &member.notices.replaced_binary {
             outdated.push((member.node.as_str(), binary));
         }

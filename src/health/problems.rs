@@ -67,6 +67,8 @@ pub(crate) enum ProblemKind {
     RepeatedFailovers,
     /// A backup or the archiving of binary logs has failed, or is overdue.
     Backup,
+    /// A slow machine or link delays commits, or has made the primary stop waiting for a replica.
+    SlowNode,
     /// Anything else.
     #[default]
     #[serde(other)]
@@ -90,6 +92,7 @@ impl ProblemKind {
             Code::TooFewReplicas | Code::CommitsWaiting | Code::Asynchronous => ProblemKind::SemiSync,
             Code::FenceDeviceFailed => ProblemKind::FenceDevice,
             Code::DiskFull | Code::DiskLow => ProblemKind::DiskSpace,
+            Code::SlowNode => ProblemKind::SlowNode,
             Code::Vetoed => ProblemKind::Hook,
             Code::Maintenance | Code::Standby => ProblemKind::Maintenance,
             Code::Conflict => ProblemKind::Conflict,
@@ -145,6 +148,7 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
             found.extend(missing_addresses(context, now.1));
             found.extend(super::readers::stopped(context, now.1));
             found.extend(node_reports::causes(context, overview));
+            found.extend(super::latency::problems(context, overview, now.1));
             found.extend(match context.topology() {
                 Topology::DualPrimary => dual_primary::problems(context, status, overview),
                 Topology::Standalone | Topology::SinglePrimary => server_problems::all(context, status, overview, now),

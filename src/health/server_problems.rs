@@ -75,8 +75,8 @@ fn of_condition(overview: &Overview, member: &Member, condition: &Condition, nex
 }
 
 fn asynchronous(primary: &str) -> Problem {
-    let text = "no semi-sync replica is connected, and the primary has fallen back to asynchronous replication: its latest \
-                commits exist only on this node";
+    let text = "no replica acknowledges in time, so the primary has fallen back to asynchronous replication: its latest \
+        commits exist only on this node";
     Problem::on(primary, text, None).coded(Code::Asynchronous)
 }
 

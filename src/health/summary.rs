@@ -11,6 +11,7 @@ use super::{Health, backlog, comparison, dual_primary};
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Access, Backlog, Member, Overview};
+use crate::mysql::history;
 
 /// Also what `baton status --json` prints. Fields may be added, none is renamed or removed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -71,6 +72,12 @@ pub(crate) struct Row {
     pub(crate) transactions_behind: Option<u64>,
     /// Null unless the applier is more than one monitor interval behind.
     pub(crate) backlog: Option<Backlog>,
+    /// Microseconds that this node's [probes](slow-nodes.md) have recently taken; null if unknown.
+    #[serde(default)]
+    pub(crate) probe_latency_us: Option<u64>,
+    /// Microseconds that this primary's commits have recently waited for a semi-sync acknowledgement; null if none has.
+    #[serde(default)]
+    pub(crate) ack_latency_us: Option<u64>,
 }
 
 /// The names in JSON are released, and some differ from those in the text.
@@ -157,7 +164,8 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
     if service.is_writable()
         && let Some(successor) = failover.successors.first().and_then(|node| overview.member(node))
     {
-        failover_seconds = backlog::failover_seconds(successor.backlog.as_ref());
+        failover_seconds =
+            backlog::failover_seconds(successor, &history::read(&context.configuration, &context.resource.id));
     }
     Summary {
         resource: context.resource.id.clone(),
@@ -246,7 +254,10 @@ pub(super) fn row(context: &ClusterContext, overview: &Overview, node: &str, pri
         .zip(primary)
         .and_then(|(member, primary)| Overview::distance(member, primary));
     let role = role(context, member, node, is_primary);
+    let latency = member.and_then(|member| super::latency::current(context, member));
     Row {
+        probe_latency_us: latency.map(|it| it.probe_us),
+        ack_latency_us: latency.and_then(|it| it.ack_us).filter(|_| is_primary),
         node: node.to_owned(),
         role,
         should_replicate: !matches!(role, Role::Primary | Role::Standby),

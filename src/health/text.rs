@@ -2,7 +2,7 @@
 
 use super::problems::Problem;
 use super::summary::{Role, Row, Summary};
-use super::{Health, backlog};
+use super::{Health, backlog, latency};
 use crate::code::Code;
 use crate::output::{self, Colour};
 
@@ -17,6 +17,9 @@ pub(crate) fn print(summary: &Summary) {
     }
     if summary.service.is_writable() && !summary.failover.successors.is_empty() {
         output::say_wrapped("", &backlog::estimate(summary.failover_seconds));
+    }
+    if let Some(text) = latencies(&summary.nodes) {
+        output::say_wrapped("", &text);
     }
     if let Some(backups) = &summary.backups {
         output::say_wrapped("", &backups.describe());
@@ -50,6 +53,22 @@ impl Problem {
             output::say(&format!("    {command}"));
         }
     }
+}
+
+fn latencies(rows: &[Row]) -> Option<String> {
+    let probe = |row: &Row| {
+        Some(format!(
+            "{} on {}",
+            latency::milliseconds(row.probe_latency_us?),
+            row.node
+        ))
+    };
+    let probes = Vec::from_iter(rows.iter().filter_map(probe));
+    let ack = rows.iter().find_map(|row| row.ack_latency_us);
+    let ack = ack
+        .map(|micros| format!("; acknowledgements {}", latency::milliseconds(micros)))
+        .unwrap_or_default();
+    (!probes.is_empty()).then(|| format!("Latency: probes {}{ack}.", probes.join(", ")))
 }
 
 fn cells(row: &Row) -> Vec<String> {

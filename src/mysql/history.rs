@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::state::Epoch;
 use super::stored;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::timeline::{ASKED, CUT_OFF, DRAINING, LOST, Mark, Reader, TIMED_OUT, WITHDRAWN};
+use crate::cluster::timeline::{ASKED, CUT_OFF, DRAINING, LOST, Mark, Reader, SLOW, TIMED_OUT, WITHDRAWN};
 use crate::sys::clock;
 
 /// How many are kept.
@@ -17,6 +17,7 @@ const KEPT: usize = 20;
 const LONGEST_DEMOTION: Duration = Duration::from_secs(120);
 /// A hang or a drain that was logged longer before the first phase has nothing to do with it.
 const RELATED: Duration = Duration::from_secs(7);
+const LONGEST_USUAL_STEP: Duration = Duration::from_millis(1500);
 /// The cause in an epoch whose former primary reported its position.
 const SWITCHOVER: &str = "switchover";
 /// `baton switchover` withdraws a request on which Pacemaker has not acted by then.
@@ -96,10 +97,15 @@ impl Promotion {
         {
             promotion.cause = format!("the server of {former} had failed");
         }
-        if let (Some(former), Some((_, first))) = (former, promotion.phases.first())
-            && first == Phase::CutOff.stored()
-        {
-            promotion.cause = format!("{former} was cut off from its clients");
+        match (former, promotion.first_phase()) {
+            (Some(former), Some(Phase::CutOff)) => promotion.cause = format!("{former} was cut off from its clients"),
+            (Some(former), _) if marks.iter().any(|mark| mark.phase == SLOW) => {
+                promotion.cause = format!("{former} was slow")
+            }
+            (Some(former), Some(Phase::ServerFailed)) if former == epoch.node => {
+                promotion.cause += ", after its server had failed";
+            }
+            _ => {}
         }
         if let Some(previous) = previous.filter(|_| promotion.downtime().is_some()) {
             promotion.from = Some(previous.to.clone());
@@ -142,13 +148,24 @@ impl Promotion {
             .is_some_and(|(_, last)| last == Phase::AddressUp.stored())
     }
 
+    fn first_phase(&self) -> Option<Phase> {
+        Phase::parse(&self.phases.first()?.1)
+    }
+
     /// Whether the primary moved without a failure.
     pub(crate) fn is_planned(&self) -> bool {
-        match self.phases.first().and_then(|(_, first)| Phase::parse(first)) {
+        match self.first_phase() {
             Some(Phase::Requested) => true,
             Some(Phase::ServerFailed | Phase::NodeLost | Phase::CutOff) => false,
             _ => self.cause == SWITCHOVER,
         }
+    }
+
+    /// The downtime, if another node took over after a crash, without waiting for a timeout, a backlog or a restart.
+    pub(crate) fn crash_pause(&self) -> Option<Duration> {
+        let has_waited = self.steps().iter().any(|step| step.duration() > LONGEST_USUAL_STEP);
+        let is_crash = self.first_phase() == Some(Phase::ServerFailed) && self.from.as_ref() != Some(&self.to);
+        self.downtime().filter(|_| is_crash && !has_waited)
     }
 
     /// The downtime, if `baton switchover` requested the move.

@@ -25,7 +25,7 @@ pub(crate) mod stored;
 pub(crate) mod verify;
 
 pub(crate) use agent::host::{directory as state_directory, report_attribute};
-pub(crate) use config::{SELF_HEAL, heals_itself};
+pub(crate) use config::{MAX_ACK_LATENCY, MAX_PROBE_LATENCY, SELF_HEAL, heals_itself};
 pub(crate) use decide::score;
 
 use std::path::Path;
@@ -128,7 +128,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             let outcome = actions::unreadable::notify(&host);
             match context.notify.moment {
                 Some(Moment::PostPromote) => host.run_due_hook(),
-                Some(Moment::PreStart) => best_effort("add the promotion to the history", host.note_before_start()),
+                Some(Moment::PreStart) => best_effort("add the promotion to the history", host.note_if_complete()),
                 _ => {}
             }
             outcome
@@ -175,6 +175,7 @@ fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcom
         best_effort("answer a request for a check", admin::options::answer(context, config));
     }
     if !context.probe {
+        best_effort("check the latency", host.check_latency());
         best_effort("run the connectivity check", host.check_connectivity());
     }
     let outcome = actions::unreadable::monitor(host);

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::config::credentials::Login;
 use super::decide::connectivity::Connectivity;
+use super::decide::slowness::Fallback;
 use super::decide::start::Recovery;
 use super::gtid::Position;
 use super::state::{
@@ -81,6 +82,9 @@ pub(crate) trait ClusterState {
     fn running(&self) -> Result<Option<Running>>;
     /// Whether this node reaches the clients' network, as of its last monitor.
     fn connectivity(&self) -> Connectivity;
+    /// How the nodes' speed affects this primary's fallback to asynchronous replication.
+    fn fallback(&self, epoch: &Epoch) -> Fallback;
+
     /// The nodes whose last monitor found hardly any free disk space.
     fn nodes_short_of_space(&self) -> Result<BTreeSet<String>>;
 

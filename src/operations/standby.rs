@@ -302,7 +302,7 @@ pub(crate) fn handover(limit: Duration) -> Result<Health> {
             continue;
         }
         match switchover::plan(&context, None, OldPrimary::Stops) {
-            Ok(Answer::Yes(plan)) => drop(carry_out(&mut context, &plan)),
+            Ok(Answer::Yes(plan)) => drop(switchover::move_primary(&mut context, &plan)),
             Ok(Answer::No(reason)) => output::say(&reason),
             Err(error) => output::say(&error.to_string()),
         }

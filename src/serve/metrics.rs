@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::time::Duration;
 
 use serde::Serialize;
 
@@ -14,7 +15,7 @@ use crate::mysql::history;
 use crate::sys::clock;
 
 /// The kinds that `baton status` reports. Each has a sample, also if it is zero.
-const KINDS: [ProblemKind; 14] = [
+const KINDS: [ProblemKind; 15] = [
     ProblemKind::NodeOffline,
     ProblemKind::ServerDown,
     ProblemKind::ReplicaBroken,
@@ -28,6 +29,7 @@ const KINDS: [ProblemKind; 14] = [
     ProblemKind::DataDiffers,
     ProblemKind::RepeatedFailovers,
     ProblemKind::Backup,
+    ProblemKind::SlowNode,
     ProblemKind::Other,
 ];
 
@@ -145,6 +147,22 @@ impl Metrics {
     fn node(&mut self, row: &Row) {
         let roles = Role::ALL.map(|role| (role.name().to_owned(), u8::from(role == row.role)));
         self.labelled("role", "Whether this node has the role.", "role", roles);
+        for (name, help, micros) in [
+            ("probe", "How long this node's probes take.", row.probe_latency_us),
+            (
+                "ack",
+                "How long this primary's commits wait for an acknowledgement.",
+                row.ack_latency_us,
+            ),
+        ] {
+            if let Some(micros) = micros {
+                self.single(
+                    &format!("{name}_latency_seconds"),
+                    help,
+                    Duration::from_micros(micros).as_secs_f64(),
+                );
+            }
+        }
         if !row.should_replicate {
             return;
         }

@@ -5,3 +5,4 @@ pub(crate) mod fallback;
 pub(crate) mod fence_check;
 pub(crate) mod heal;
 pub(crate) mod report;
+pub(crate) mod warmup;

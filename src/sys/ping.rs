@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, UdpSocket};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use nix::sys::socket::{AddressFamily, SockFlag, SockProtocol, SockType, socket};
 
@@ -20,6 +20,16 @@ pub(crate) const LIMIT: Duration = WAIT.saturating_mul(REQUESTS);
 /// # Errors
 /// When this process may not open a raw socket.
 pub(crate) fn answers(ip: IpAddr) -> Result<bool> {
+    answers_one_of(ip, REQUESTS)
+}
+
+/// The round-trip time of a single request; none if it is lost.
+pub(crate) fn round_trip(ip: IpAddr) -> Option<Duration> {
+    let began = Instant::now();
+    answers_one_of(ip, 1).ok()?.then(|| began.elapsed())
+}
+
+fn answers_one_of(ip: IpAddr, requests: u32) -> Result<bool> {
     let (family, protocol, request, reply) = match ip {
         IpAddr::V4(_) => (AddressFamily::Inet, SockProtocol::Icmp, 8, 0),
         IpAddr::V6(_) => (AddressFamily::Inet6, SockProtocol::IcmpV6, 128, 129),
@@ -33,7 +43,7 @@ pub(crate) fn answers(ip: IpAddr) -> Result<bool> {
     // The identifier and the sequence number cancel out, so the checksum is that of the type alone. For IPv6 the kernel sets it.
     let [high, low, ..] = std::process::id().to_le_bytes();
     let packet = [request, 0, !request, 0xff, high, low, !high, !low];
-    for _ in 0..REQUESTS {
+    for _ in 0..requests {
         // A firewall's refusal, or a route that has vanished, counts as a lost packet.
         let _ = socket.send(&packet);
         if receives(&socket, ip, reply, Deadline::after(WAIT)) {

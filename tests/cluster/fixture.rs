@@ -182,6 +182,15 @@ impl<'a> Fixture<'a> {
         application.require_full_round(since)
     }
 
+    /// The rebuilds of earlier scenarios must not count toward the weekly limit.
+    fn forget_rebuilds(&self) -> Result<()> {
+        self.lab.nodes().try_for_each(|node| {
+            self.lab
+                .shell(node, "rm --force /var/lib/baton/db/rebuilds.json")
+                .map(drop)
+        })
+    }
+
     /// Runs a scenario as a test.
     pub(crate) fn check(&mut self, scenario: &'static Scenario) -> Result<()> {
         let report = self.run(scenario)?;
@@ -199,11 +208,7 @@ impl<'a> Fixture<'a> {
             None => self.whole()?,
         };
         let baseline = Baseline::of(self.lab)?;
-        // The rebuilds of earlier scenarios must not count toward the weekly limit.
-        for node in self.lab.nodes() {
-            self.lab
-                .exec(node, &["rm", "--force", "/var/lib/baton/db/rebuilds.json"])?;
-        }
+        self.forget_rebuilds()?;
         let first = self.next_writer;
         self.next_writer += IDENTITIES;
         let mut run = Run::begin(self, scenario, primary, first);
@@ -238,6 +243,8 @@ impl<'a> Fixture<'a> {
             took: began.elapsed(),
             gap: gap.map(writer::Gap::length),
             acknowledged: heard.acknowledged.len(),
+            commits: heard.acknowledged.iter().map(|it| it.at).collect(),
+            measured: mark.instant..outcome.until.unwrap_or(end),
             rate: heard.rate_before(mark.instant),
             verdict,
             two_writable: if self.lab.is_dual_primary() {

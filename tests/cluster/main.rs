@@ -12,6 +12,7 @@ mod commands;
 mod degraded;
 mod demo;
 mod expect;
+mod failover_cost;
 mod fixture;
 mod ipv6;
 mod options;
@@ -26,6 +27,7 @@ mod sessions;
 mod soak;
 mod statements;
 mod suite;
+mod sweep;
 mod upgrades;
 mod witness;
 
@@ -68,6 +70,12 @@ fn run(screen: &Screen, options: &Options) -> Result<bool> {
         Purpose::BackupCost => {
             let outcome = backup_cost::run(screen, &lab, options.workload(&lab));
             outcome.inspect_err(|problem| screen.say(problem)) == Ok(true)
+        }
+        Purpose::FailoverCost => {
+            failover_cost::run(screen, &lab, options).inspect_err(|problem| screen.say(problem)) == Ok(true)
+        }
+        Purpose::Sweep => {
+            sweep::run(screen, &lab, &options.only).inspect_err(|problem| screen.say(problem)) == Ok(true)
         }
         Purpose::Production => {
             let outcome = production::run(screen, &lab, options.workload(&lab));

@@ -24,10 +24,23 @@ pub(crate) enum Purpose {
     Restores,
     /// Measure a backup and a restore of the production workload, at --megabytes and at a tenth of that
     BackupCost,
+    /// Measure failovers under the production workload: with a backlog, a slow node or a cold cache
+    FailoverCost,
+    /// Make either node of a pair slow, in each way and degree
+    Sweep,
 }
 
 impl Purpose {
-    pub(crate) const WORDS: [&str; 6] = ["demo", "bench", "soak", "production", "restores", "backup-cost"];
+    pub(crate) const WORDS: [&str; 8] = [
+        "demo",
+        "bench",
+        "soak",
+        "production",
+        "restores",
+        "backup-cost",
+        "failover-cost",
+        "sweep",
+    ];
 }
 
 /// Runs scenarios in the lab that LAB_NAME, LAB_SUBNET, LAB_FLAVOUR and LAB_SIZE describe.
@@ -40,9 +53,12 @@ pub(crate) struct Options {
     /// Leave the lab running at the end
     #[arg(long)]
     pub(crate) keep: bool,
-    /// For bench: the runs of each scenario, of which the median counts. For restores: the rounds
+    /// For bench: the runs of each scenario, of which the median counts. For restores and failover-cost: the rounds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     pub(crate) repeat: u8,
+    /// For sweep: only the faults whose description contains this text; repeatable
+    #[arg(long)]
+    pub(crate) only: Vec<String>,
     /// For bench: the timing profile
     #[arg(long, default_value = "fast")]
     pub(crate) timing: Timing,

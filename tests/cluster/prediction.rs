@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 use crate::run::Run;
 use crate::script::Step;
 
+const WAS_POSTPONED: &str = "grep 'promote ended' /var/log/pacemaker/pacemaker.log | tail -1 | grep 'still applying'";
+
 /// A prediction that has not come true or false yet.
 pub(crate) struct Prediction {
     primary: Node,
@@ -102,6 +104,11 @@ impl Run<'_> {
             successors,
             at,
         } = prediction;
+        // The prediction is about the loss of a node. A server that restarts may be faster than the successor's backlog.
+        let was_postponed = |node: &Node| self.fixture.lab.shell(*node, WAS_POSTPONED).is_ok();
+        if serving == Some(primary) && successors.iter().any(was_postponed) {
+            return Ok(());
+        }
         let came_true = match serving {
             None => outcome == "impossible",
             // "Impossible" holds only as long as the old primary's server stays away.

@@ -11,7 +11,7 @@ use lab::{Lab, Node, Random, Result};
 use crate::fixture::Fixture;
 use crate::restores::{BACKUP, Moment};
 use crate::scenarios::Scenario;
-use crate::script::Expect::{FullRound, NewPrimary, PrimaryOn, Prints, Whole};
+use crate::script::Expect::{APrimary, FullRound, PrimaryOn, Prints, Whole};
 use crate::script::Step::{self, Baton, Expect, Hit, Measure, Pause, Resume, Shell};
 use crate::script::Who::{Primary, Replica};
 
@@ -48,7 +48,7 @@ static CRASH: Scenario = stage(
         FAILOVER_IS_SAFE,
         Measure,
         Hit(Primary, Kill),
-        Expect(NewPrimary),
+        Expect(APrimary),
     ],
 );
 static SWITCHOVER: Scenario = stage(

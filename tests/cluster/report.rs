@@ -1,6 +1,7 @@
 //! What is told of a scenario: its timeline, and one line that sums it up.
 
-use std::time::Duration;
+use std::ops::Range;
+use std::time::{Duration, Instant};
 
 use lab::Node;
 use lab::screen::{Colour, Screen};
@@ -18,6 +19,10 @@ pub(crate) struct Report {
     pub(crate) took: Duration,
     pub(crate) gap: Option<Duration>,
     pub(crate) acknowledged: usize,
+    /// When each was acknowledged.
+    pub(crate) commits: Vec<Instant>,
+    /// From the script's `Measure` to its `CleanUp`.
+    pub(crate) measured: Range<Instant>,
     /// Commits a second before the scenario.
     pub(crate) rate: usize,
     /// None if it could not be found out.

@@ -57,7 +57,7 @@ pub(crate) struct Run<'s> {
 pub(crate) struct Outcome {
     pub(crate) mark: Mark,
     measured: bool,
-    until: Option<Instant>,
+    pub(crate) until: Option<Instant>,
     pub(crate) reign: Vec<Node>,
     pub(crate) heard: Heard,
     over_ipv6: Option<u32>,
@@ -184,6 +184,8 @@ impl<'s> Run<'s> {
                 lab.inject(fault, at(who))?;
             }
             Step::Stall(who, seconds) => lab.stall(at(who), Duration::from_secs(seconds))?,
+            Step::Slow(who, how) => how.begin(lab, at(who))?,
+            Step::Fast(who, how) => how.end(lab, at(who))?,
             Step::Move(who) => self.order_move(at(who))?,
             Step::Sql(who, words) => self.administer(at(who), &fill(words))?,
             Step::Session(who, words) => {

@@ -1,6 +1,7 @@
 //! The words that scenarios are written in: who, what is done to them, and what must come of it. Data only.
 
 use lab::family::{Family, Words};
+use lab::slow::Slowness;
 use lab::{Fault, Node};
 
 /// A role in a scenario.
@@ -28,6 +29,9 @@ pub(crate) enum Step {
     Hit(Who, Fault),
     /// The whole node stands still for so many seconds, as during a snapshot of a virtual machine.
     Stall(Who, u64),
+    /// A node becomes slow, and fast again.
+    Slow(Who, Slowness),
+    Fast(Who, Slowness),
     /// The role of the primary is moved, planned.
     Move(Who),
     /// An administrator's statements.
@@ -168,6 +172,8 @@ impl Step {
             Step::Resume => "clients go on".to_owned(),
             Step::Hit(who, fault) => fault.describe(at(who)),
             Step::Stall(who, seconds) => format!("{} stands still for {seconds} s", at(who)),
+            Step::Slow(who, how) => format!("{} becomes slow: {how:?}", at(who)),
+            Step::Fast(who, _) => format!("{} is fast again", at(who)),
             Step::Move(who) => format!("switchover to {}", at(who)),
             Step::Sql(who, _) => format!("an administrator's statements on {}", at(who)),
             Step::Session(who, _) => format!("a session that stays open on {}", at(who)),

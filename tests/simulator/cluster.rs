@@ -13,6 +13,7 @@ use super::world::{NAMES, World, node_named};
 use crate::cluster::Running;
 use crate::error::Result;
 use crate::mysql::decide::connectivity::Connectivity;
+use crate::mysql::decide::slowness::Fallback;
 use crate::mysql::node::ClusterState;
 use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Server};
 
@@ -166,6 +167,11 @@ impl ClusterState for FakeNode {
 
     fn nodes_short_of_space(&self) -> Result<std::collections::BTreeSet<String>> {
         Ok([].into())
+    }
+
+    /// A forced fallback takes the same steps as one after a stall.
+    fn fallback(&self, _: &Epoch) -> Fallback {
+        Fallback::Usual
     }
 
     fn connectivity(&self) -> Connectivity {

@@ -9,7 +9,7 @@ use crate::cluster::topology::Topology;
 use crate::cluster::xml::Element;
 use crate::code::Code;
 use crate::context::ClusterContext;
-use crate::mysql::{AGENT, SELF_HEAL, dual_primary};
+use crate::mysql::{AGENT, MAX_ACK_LATENCY, MAX_PROBE_LATENCY, SELF_HEAL, dual_primary};
 use crate::ocf::params::parse_time;
 
 /// Pacemaker's timeout where nothing sets one.
@@ -26,6 +26,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     found.extend(operations(context));
     found.extend(threshold);
     found.extend(self_healing(context));
+    found.extend(slow_nodes(context));
     found.extend(throttling(context));
     found
 }
@@ -43,6 +44,40 @@ fn self_healing(context: &ClusterContext) -> Option<Finding> {
     let set = ["--set-parameter", SELF_HEAL, "--parameter-value", "true"];
     let fix = [&["crm_resource", "--resource", &resource.id][..], &set].concat();
     Some(Finding::degraded(Code::NoSelfHealing, text).fix(&fix))
+}
+
+fn slow_nodes(context: &ClusterContext) -> Vec<Finding> {
+    let (resource, mut found) = (&context.resource, Vec::new());
+    if context.topology() != Topology::SinglePrimary
+        || resource.parameters.get("replication").is_some_and(|it| it == "async")
+    {
+        return found;
+    }
+    for (limit, problem) in [
+        (
+            MAX_ACK_LATENCY,
+            "a slow replica slows down every commit, because the primary does not fall back to asynchronous replication",
+        ),
+        (MAX_PROBE_LATENCY, "a primary on a slow machine is not replaced"),
+    ] {
+        let (name, value) = (limit.name, limit.recommended_value());
+        if !resource.parameters.contains_key(name) {
+            let text = format!(
+                "{problem}. Once all nodes run this version of baton, change that (or set {name}=0 to keep it):"
+            );
+            let fix = [
+                "crm_resource",
+                "--resource",
+                &resource.id,
+                "--set-parameter",
+                name,
+                "--parameter-value",
+                &value,
+            ];
+            found.push(Finding::degraded(Code::SlowNodesIgnored, text).fix(&fix));
+        }
+    }
+    found
 }
 
 /// The start of the virtual IP waits for the backlog, which may wait until the failed peer is stopped. Both must run at once.

@@ -69,6 +69,7 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     let accounts = overview.accounts(own_name).into_iter();
     found.extend(accounts.map(|(code, problem)| Finding::degraded(code, problem).on(place)));
     found.extend(at_risk(&overview.tables_at_risk(), client, place));
+    found.extend(without_key(&overview.large_tables_without_key(), client, place));
     found
 }
 
@@ -139,6 +140,26 @@ fn at_risk(tables: &[Table], client: &str, place: &str) -> Option<Finding> {
     let statements: Vec<String> = convertible.into_iter().take(NAMED).map(convert).collect();
     let next = typed(&[client.to_owned(), "--execute".to_owned(), statements.join("; ")]);
     Some(Finding::degraded(Code::UnsafeTables, text).on(place).next(next))
+}
+
+fn without_key(tables: &[(String, u64)], client: &str, place: &str) -> Option<Finding> {
+    const LISTED: usize = 20;
+    let (largest, _) = tables.first()?;
+    let mut names = Vec::from_iter(
+        tables
+            .iter()
+            .take(LISTED)
+            .map(|(name, rows)| format!("{name} (about {rows} rows)")),
+    );
+    names.extend((tables.len() > LISTED).then(|| format!("and {} more", tables.len() - LISTED)));
+    let text = format!(
+        "these tables have no primary key, so a bulk UPDATE or DELETE can keep a replica busy for minutes, and delay a \
+         failover: {}. Add one on the primary, {place}. To see the columns of the largest:",
+        names.join(", ")
+    );
+    let statement = format!("DESCRIBE {largest}");
+    let next = typed(&[client.to_owned(), "--execute".to_owned(), statement]);
+    Some(Finding::degraded(Code::NoPrimaryKey, text).on(place).next(next))
 }
 
 /// Why the servers could not be asked at all.

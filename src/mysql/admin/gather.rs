@@ -18,7 +18,7 @@ use crate::mysql::decide::reason::Reason;
 use crate::mysql::node::ClusterState;
 use crate::mysql::server::observe;
 use crate::mysql::state::{
-    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, NodeReport, Notices, Request, Seen, Server,
+    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Latency, NodeReport, Notices, Request, Seen, Server,
 };
 use crate::mysql::stored;
 use crate::ocf::env::Context;
@@ -38,6 +38,7 @@ struct Reports {
     backlogs: BTreeMap<String, Backlog>,
     failures: BTreeMap<String, ActionFailure>,
     notices: BTreeMap<String, Notices>,
+    latencies: BTreeMap<String, Latency>,
     of_services: BTreeMap<String, NodeReport>,
 }
 
@@ -118,10 +119,10 @@ fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Re
         Topology::DualPrimary => Host::in_cluster(context, config, None),
         Topology::Standalone | Topology::SinglePrimary => Host::open(context, config, None),
     };
-    let ((statuses, (backlogs, of_services)), (conditions, (failures, notices))) = both(
+    let (((statuses, latencies), (backlogs, of_services)), (conditions, (failures, notices))) = both(
         || {
             both(
-                || host()?.acker_statuses(),
+                || both(|| host()?.acker_statuses(), || host()?.latencies()),
                 || both(|| host()?.backlogs(), || host()?.node_reports()),
             )
         },
@@ -138,6 +139,7 @@ fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Re
         backlogs: backlogs.unwrap_or_default(),
         failures: failures.unwrap_or_default(),
         notices: notices.unwrap_or_default(),
+        latencies: latencies.unwrap_or_default(),
         of_services: of_services?,
     })
 }
@@ -146,6 +148,7 @@ fn add_reports(member: &mut Member, reports: &mut Reports, epoch: Option<&Epoch>
     let node = &member.node;
     member.condition = reports.conditions.remove(node).or(member.condition.take());
     member.failure = reports.failures.remove(node);
+    member.latency = reports.latencies.remove(node);
     member.report = reports.of_services.remove(node);
     member.notices = reports.notices.remove(node).unwrap_or_default();
     if member.server.as_ref().is_ok_and(|it| !it.gtids.pending().is_empty()) {
@@ -235,7 +238,8 @@ fn access(error: &Error) -> Access {
 fn responding(config: &Config, node: &str, server: Server, ask_again: impl Fn() -> Option<Server>) -> Member {
     Member {
         source: server.link.as_ref().map(|link| config.node_at(&link.source)),
-        stalled: is_stalled(&server, ask_again),
+        stalled: is_stalled(&server, &ask_again),
+        is_behind: is_behind(&server, &ask_again),
         server: Ok(server),
         ..silent(node, String::new(), Access::Open)
     }
@@ -253,6 +257,8 @@ pub(super) fn silent(node: &str, error: String, access: Access) -> Member {
         condition: None,
         failure: None,
         backlog: None,
+        is_behind: false,
+        latency: None,
         notices: Notices::default(),
         report: None,
     }
@@ -268,4 +274,18 @@ fn is_stalled(first: &Server, ask_again: impl Fn() -> Option<Server>) -> bool {
         Ok((!ask_again().is_some_and(is_stuck)).then_some(()))
     });
     progress.is_err()
+}
+
+/// A replica's agent needs two monitors to measure a backlog.
+fn is_behind(first: &Server, ask_again: impl Fn() -> Option<Server>) -> bool {
+    let pending = first.gtids.pending();
+    let has_applied = || ask_again().is_some_and(|now| now.gtids.covers(&pending));
+    if pending.is_empty() {
+        return false;
+    }
+    let lag = first.link.as_ref().and_then(|link| link.lag);
+    lag.is_none_or(|lag| lag.as_secs() > 1)
+        || Deadline::after(STALL / 2)
+            .poll_expensive("the applier", || Ok(has_applied().then_some(())))
+            .is_err()
 }

@@ -258,6 +258,11 @@ impl Overview {
         found
     }
 
+    /// Their quoted names and estimated numbers of rows.
+    pub(crate) fn large_tables_without_key(&self) -> Vec<(String, u64)> {
+        tables::large_without_key(&self.config).unwrap_or_default()
+    }
+
     /// Tables that a crash may damage, in the data of this node. The others have the same.
     pub(crate) fn tables_at_risk(&self) -> Vec<Table> {
         // A server that does not answer is reported by another check.

@@ -1,27 +1,38 @@
 //! The crash watcher: a process that sleeps until the server exits, and then withdraws this node's promotion score.
 //!
-//! The next monitor would do the same, so the watcher only saves the wait for it. It never changes a role. On MySQL it also keeps
-//! the agent's reserve session. It ends with the server or with Pacemaker, and `daemon::stop` and `daemon::kill` end it before they
-//! end the server.
+//! The next monitor would do the same, so the watcher only saves the wait for it. It never changes a role. It also probes the
+//! node's latency, kills a primary that is too slow (`host/give_up.rs`), and on MySQL keeps the agent's reserve session. It ends
+//! with the server or with Pacemaker, and `daemon::stop` and `daemon::kill` end it before they end the server.
 
 use std::fs::File;
 use std::process::ExitCode;
+use std::sync::Mutex;
+use std::time::Duration;
 
+use rustix::mm::MlockAllFlags;
+
+use super::host::Host;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::{Cluster, attribute_daemon};
 use crate::error::{Error, Result};
 use crate::mysql::config::{Config, PARAMS};
-use crate::mysql::server::{daemon, outdated, reserve, watched};
-use crate::mysql::state::Liveness;
+use crate::mysql::server::{daemon, outdated, prober, reserve, watched};
+use crate::mysql::state::{Liveness, Probe};
 use crate::ocf::env::{Context, Env};
 use crate::ocf::log;
 use crate::sys::command;
+use crate::sys::deadline::Deadline;
 use crate::sys::exit::Exit;
 use crate::sys::process::Process;
 
 /// The hidden action under which this binary runs as the watcher.
 pub(crate) const ACTION: &str = "watch";
 const APPLET: &str = "mysql";
+/// For the search for a successor. Pacemaker's tool gets half of it.
+const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// Keeps this process from exiting with a server that it has killed, before it has reported why.
+static GIVING_UP: Mutex<()> = Mutex::new(());
 
 /// Called after a start, and by each monitor that finds the server working. Starts a missing watcher, and ends an outdated one,
 /// which the next monitor replaces.
@@ -33,7 +44,10 @@ pub(crate) fn ensure(context: &Context, config: &Config) -> Result<()> {
         return Ok(());
     };
     if let Some(watcher) = watched::watcher(&config.datadir)? {
-        if !watcher.was_given(&label(&server)) || outdated::replaced_binary(&watcher).is_some() {
+        if !watcher.was_given(&label(&server))
+            || !watcher.was_given(&settings_label(config))
+            || outdated::replaced_binary(&watcher).is_some()
+        {
             watched::dismiss(&config.datadir);
         }
         return Ok(());
@@ -46,13 +60,27 @@ pub(crate) fn ensure(context: &Context, config: &Config) -> Result<()> {
     exits(&server)?;
     let nowhere = File::options().write(true).open("/dev/null");
     let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
-    let arguments = [APPLET.to_owned(), ACTION.to_owned(), label(&server)];
+    let arguments = [
+        APPLET.to_owned(),
+        ACTION.to_owned(),
+        label(&server),
+        settings_label(config),
+    ];
     command::respawn("baton", &arguments, nowhere.into()).map(drop)
 }
 
 /// The argument that says which server a watcher belongs to.
 fn label(server: &Process) -> String {
     format!("--pid={}", server.pid)
+}
+
+/// The argument with the parameters whose change needs a new watcher.
+fn settings_label(config: &Config) -> String {
+    let ip = config.connectivity_check.map(|ip| ip.to_string()).unwrap_or_default();
+    format!(
+        "--probes={ip},{}",
+        config.max_probe_latency.unwrap_or_default().as_millis()
+    )
 }
 
 /// The exits of the server and of Pacemaker.
@@ -87,6 +115,12 @@ fn watch(env: &Env, arguments: &[String]) -> Result<()> {
         Liveness::Running(_) | Liveness::Absent => return Ok(()),
     };
     let (server_exit, pacemaker_exit) = exits(&server)?;
+    // This process must still run when the machine is thrashing.
+    let _ = rustix::mm::mlockall(MlockAllFlags::CURRENT | MlockAllFlags::ONFAULT);
+    let (own_env, own_server) = (env.clone(), server.clone());
+    prober::start(config.clone(), server.clone(), move |probes| {
+        drop(give_up_if_failing(&own_env, &own_server, probes))
+    });
     // A crash is reported even without the reserve session.
     let _ = reserve::keep(config);
     if !server_exit.comes_before(&pacemaker_exit)? {
@@ -94,7 +128,21 @@ fn watch(env: &Env, arguments: &[String]) -> Result<()> {
     }
     // Only now: the log may have been rotated meanwhile, and the context's deadline starts here.
     log::open(env, APPLET);
-    report(&Context::new(env.clone(), PARAMS)?, &server)
+    let reported = report(&Context::new(env.clone(), PARAMS)?, &server);
+    drop(GIVING_UP.lock());
+    reported
+}
+
+fn give_up_if_failing(env: &Env, server: &Process, probes: &[Probe]) -> Result<()> {
+    let mut context = Context::new(env.clone(), PARAMS)?;
+    context.deadline = Deadline::after(GIVE_UP_TIMEOUT);
+    let config = Config::from(&context)?;
+    let Some(reason) = Host::open(&context, &config, None)?.reason_to_give_up(probes)? else {
+        return Ok(());
+    };
+    let _until_reported = GIVING_UP.lock();
+    log::open(env, APPLET);
+    Host::open(&Context::new(env.clone(), PARAMS)?, &config, None)?.give_up(server, &reason)
 }
 
 fn report(context: &Context, server: &Process) -> Result<()> {

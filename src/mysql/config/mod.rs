@@ -21,6 +21,28 @@ use credentials::{Credentials, Password, Secret, Tls};
 
 pub(crate) const SELF_HEAL: &str = "self_heal";
 
+/// A parameter that turns on a reaction to a slow node.
+pub(crate) struct LatencyLimit {
+    pub(crate) name: &'static str,
+    /// What setup sets. While the reaction is off, slow nodes are reported by this value.
+    pub(crate) recommended: Duration,
+}
+
+impl LatencyLimit {
+    pub(crate) fn recommended_value(&self) -> String {
+        format!("{}ms", self.recommended.as_millis())
+    }
+}
+
+pub(crate) const MAX_ACK_LATENCY: LatencyLimit = LatencyLimit {
+    name: "max_ack_latency",
+    recommended: Duration::from_millis(75),
+};
+pub(crate) const MAX_PROBE_LATENCY: LatencyLimit = LatencyLimit {
+    name: "max_probe_latency",
+    recommended: Duration::from_millis(50),
+};
+
 pub(super) const PARAMS: &[Param] = &[
     Param::new("binary", Kind::Text, ""),
     Param::new("config", Kind::Path, ""),
@@ -57,6 +79,9 @@ pub(super) const PARAMS: &[Param] = &[
     Param::new("trusted_accounts", Kind::Text, ""),
     Param::new("reader_attribute", Kind::Text, ""),
     Param::new("apply_stall_timeout", Kind::Time, ""),
+    Param::new(MAX_ACK_LATENCY.name, Kind::Time, "0"),
+    Param::new(MAX_PROBE_LATENCY.name, Kind::Time, "0"),
+    Param::new("warmup_timeout", Kind::Time, "60s"),
     Param::new("pre_promote_hook", Kind::Path, ""),
     Param::new("post_promote_hook", Kind::Path, ""),
     Param::new("pre_demote_hook", Kind::Path, ""),
@@ -131,6 +156,12 @@ pub(crate) struct Config {
     pub(crate) event_scheduler: bool,
     /// How long a promotion may make no progress; none: until its timeout.
     pub(crate) apply_stall_timeout: Option<Duration>,
+    /// None if commits keep waiting for a slow replica.
+    pub(crate) max_ack_latency: Option<Duration>,
+    /// None if a slow primary keeps its role.
+    pub(crate) max_probe_latency: Option<Duration>,
+    /// How long a replica may load the primary's cached pages at a time; none if it does not.
+    pub(crate) warmup_timeout: Option<Duration>,
     /// How long a server may take for an answer before its monitor fails.
     pub(crate) hang_timeout: Duration,
     /// How long a primary may take for a write before its monitor fails.
@@ -171,6 +202,7 @@ impl Config {
         let path = |name: &str| params.text(name).map(PathBuf::from);
         let place = |name: &str| PathBuf::from(text(name));
         let time = |name: &str| params.time(name).map(Option::unwrap_or_default);
+        let unless_zero = |name: &str| params.time(name).map(|time| time.filter(|it| !it.is_zero()));
         Ok(Config {
             binary: params.text("binary").map(str::to_owned),
             config: path("config"),
@@ -211,6 +243,9 @@ impl Config {
             self_heal: params.boolean(SELF_HEAL)?,
             event_scheduler: params.boolean("event_scheduler")?,
             apply_stall_timeout: params.time("apply_stall_timeout")?,
+            max_ack_latency: unless_zero(MAX_ACK_LATENCY.name)?,
+            max_probe_latency: unless_zero(MAX_PROBE_LATENCY.name)?,
+            warmup_timeout: unless_zero("warmup_timeout")?,
             hang_timeout: time("hang_timeout")?,
             write_timeout: time("write_timeout")?,
             connectivity_check: text("connectivity_check").parse().ok(),

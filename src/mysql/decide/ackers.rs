@@ -122,7 +122,7 @@ pub(crate) fn list_step(now: &Situation<'_>) -> ListStep {
 
 /// An entry changes only when the replica itself asks for it, or when its server is off. A replica that lags, fails or cannot
 /// be reached stays on the list: it may be the only one that acknowledges the next transaction.
-fn next_ackers(now: &Situation<'_>) -> BTreeMap<String, u64> {
+pub(crate) fn next_ackers(now: &Situation<'_>) -> BTreeMap<String, u64> {
     if !now.policy.semi_sync {
         return BTreeMap::new();
     }

@@ -75,6 +75,9 @@ impl Candidacy {
             _ if *former == self.own_name => "promoted again".to_owned(),
             Some(ReportedPosition::NoServer) => format!("the server of {former} had failed or was stopped"),
             Some(ReportedPosition::NoAnswer) => format!("the server of {former} did not answer"),
+            Some(_) if self.report_of(former).is_some_and(|it| it.has_restarted) => {
+                format!("the server of {former} had failed or was stopped")
+            }
             Some(_) => "switchover".to_owned(),
             None => format!("{former} was lost or shut down"),
         }

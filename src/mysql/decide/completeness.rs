@@ -44,6 +44,7 @@ pub(crate) fn report_for(
     });
     let last_epoch = status.and_then(|status| status.last_epoch.clone());
     PositionReport {
+        has_restarted: false,
         // A primary does not update its status.
         other_branch: last_epoch.filter(|last| epoch.is_some_and(|epoch| epoch.node != node && epoch.excludes(last))),
         epoch: epoch.map_or(0, |epoch| epoch.number),

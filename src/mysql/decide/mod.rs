@@ -13,11 +13,13 @@ pub(crate) mod dispensable;
 pub(crate) mod events;
 pub(crate) mod follow;
 pub(crate) mod health;
+pub(crate) mod latency;
 pub(crate) mod monitor;
 pub(crate) mod promote;
 pub(crate) mod reason;
 pub(crate) mod repair;
 pub(crate) mod score;
+pub(crate) mod slowness;
 pub(crate) mod start;
 pub(crate) mod takeover;
 

@@ -16,6 +16,8 @@ pub(crate) const REPLICA_ACKNOWLEDGING: u32 = 50_000;
 /// The primary, and a semi-sync replica, on a node that fails the connectivity check while another one passes it.
 pub(crate) const PRIMARY_CUT_OFF: u32 = 30_000;
 pub(crate) const REPLICA_CUT_OFF: u32 = 20_000;
+/// A semi-sync replica whose probes are slow.
+pub(crate) const REPLICA_SLOW: u32 = 24_000;
 pub(crate) const REPLICA_ASYNC: u32 = 10_000;
 /// Nobody serves, and this node was the last primary.
 pub(crate) const LAST_PRIMARY: u32 = 5_000;

@@ -6,6 +6,7 @@ mod completeness;
 mod connectivity;
 mod follow;
 mod large;
+mod latency;
 mod monitor;
 mod promote;
 mod proof;

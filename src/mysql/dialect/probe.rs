@@ -1,12 +1,12 @@
-//! The table `baton.probe`: one row that a primary writes to test its disk. It is not replicated, so every server has its own.
+//! The table `baton.probe`: rows that a primary writes to test its disk. It is not replicated, so every server has its own.
 //! The statements are the same for all server families.
 
+use super::status::Named;
 use crate::error::{Error, Result};
 use crate::mysql::connection::Connection;
 
 /// Waits for no lock: that would say nothing about the disk.
 const APART: &str = "SET SESSION sql_log_bin=0, lock_wait_timeout=1, innodb_lock_wait_timeout=1";
-const WRITE: &str = "REPLACE INTO baton.probe (one, written_at) VALUES (1, UTC_TIMESTAMP(6))";
 const CREATE: [&str; 2] = [
     "CREATE DATABASE IF NOT EXISTS baton",
     "CREATE TABLE IF NOT EXISTS baton.probe (one TINYINT PRIMARY KEY, written_at DATETIME(6) NOT NULL) ENGINE=InnoDB \
@@ -32,13 +32,65 @@ pub(crate) fn prepare(connection: &mut Connection) -> Result<()> {
     connection.run(APART)
 }
 
+/// Each has a row of its own, so that neither waits for the other.
+#[derive(Clone, Copy)]
+pub(crate) enum Writer {
+    Monitor = 1,
+    Watcher = 2,
+}
+
 /// Writes the row in a prepared session. Waits at most a second for locks.
-pub(crate) fn write(connection: &mut Connection) -> Result<()> {
-    match connection.run(WRITE) {
+pub(crate) fn write(connection: &mut Connection, writer: Writer) -> Result<()> {
+    let write = format!(
+        "REPLACE INTO baton.probe (one, written_at) VALUES ({}, UTC_TIMESTAMP(6))",
+        writer as u8
+    );
+    match connection.run(write.as_str()) {
         Err(Error::Sql { code, .. }) if NOT_THERE.contains(&code) => {
             CREATE.iter().try_for_each(|statement| connection.run(*statement))?;
-            connection.run(WRITE)
+            connection.run(write.as_str())
         }
         other => other,
     }
+}
+
+pub(crate) fn is_writable(connection: &mut Connection) -> Result<bool> {
+    Ok(matches!(
+        connection.row("SELECT @@read_only AS value")?.text(&["value"])?,
+        "0" | "OFF"
+    ))
+}
+
+/// The semi-sync counters of a primary.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct AckCounters {
+    pub(crate) commits: u64,
+    pub(crate) waits: u64,
+    pub(crate) wait_us: u64,
+    pub(crate) is_waiting: bool,
+}
+
+pub(crate) fn ack_counters(connection: &mut Connection) -> Result<AckCounters> {
+    let rows = connection.rows("SHOW GLOBAL STATUS LIKE 'Rpl\\_semi\\_sync\\_%'")?;
+    let counter = |name| {
+        Named(&rows).number(&[
+            &format!("Rpl_semi_sync_source_{name}"),
+            &format!("Rpl_semi_sync_master_{name}"),
+        ])
+    };
+    Ok(AckCounters {
+        commits: counter("yes_tx")?,
+        waits: counter("tx_waits")?,
+        wait_us: counter("tx_wait_time")?,
+        is_waiting: counter("wait_sessions")? > 0,
+    })
+}
+
+/// Empty without a binary log.
+pub(crate) fn binlog_base(connection: &mut Connection) -> Result<String> {
+    Ok(connection
+        .row("SELECT @@log_bin_basename AS base")?
+        .get(&["base"])
+        .unwrap_or_default()
+        .to_owned())
 }

@@ -53,6 +53,26 @@ pub(crate) fn in_memory(connection: &mut Connection) -> Result<Vec<(String, Stri
         .collect()
 }
 
+/// The quoted names and estimated sizes of the tables with at least `rows` rows for which [`lacks_primary_key`], largest first.
+pub(crate) fn large_without_key(connection: &mut Connection, rows: u64) -> Result<Vec<(String, u64)>> {
+    connection.run("SET lock_wait_timeout = 5 /*!80000 , information_schema_stats_expiry = 0 */")?;
+    let large = connection.rows(&format!(
+        "SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, TABLE_ROWS AS size FROM information_schema.TABLES WHERE TABLE_SCHEMA \
+         NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys') AND TABLE_ROWS >= {rows} ORDER BY 3 DESC"
+    ))?;
+    let mut found = Vec::new();
+    for row in large {
+        let (schema, name) = (row.text(&["db"])?, row.text(&["name"])?);
+        if lacks_primary_key(connection, schema, name)? {
+            found.push((
+                format!("{}.{}", identifier(schema), identifier(name)),
+                row.number(&["size"])?,
+            ));
+        }
+    }
+    Ok(found)
+}
+
 /// Whether a table has neither a primary key nor a unique key that acts as one; false if this user cannot see it.
 pub(crate) fn lacks_primary_key(connection: &mut Connection, schema: &str, name: &str) -> Result<bool> {
     let row = connection.row(&format!(

@@ -15,6 +15,7 @@ pub(super) mod observe;
 pub(super) mod outdated;
 pub(super) mod owner;
 mod plugins;
+pub(super) mod prober;
 pub(super) mod read_only;
 pub(crate) mod recovery_files;
 pub(super) mod reserve;

@@ -54,6 +54,12 @@ pub(crate) fn in_memory(config: &Config) -> Result<Vec<Table>> {
         .collect())
 }
 
+/// A replica may scan such a table once for each changed row, which takes seconds for a bulk change of this size.
+pub(crate) fn large_without_key(config: &Config) -> Result<Vec<(String, u64)>> {
+    const LARGE_ROWS: u64 = 10_000;
+    table::large_without_key(&mut connect::local_connection(config, LISTING)?, LARGE_ROWS)
+}
+
 /// All of them, in order. What cannot be read is left out.
 pub(crate) fn not_crash_safe(datadir: &Path) -> Vec<Table> {
     let list = |path: &Path| std::fs::read_dir(path).into_iter().flatten().flatten();

@@ -12,6 +12,7 @@ pub(crate) mod format1;
 #[cfg(test)]
 mod format_tests;
 mod hooks;
+mod latency;
 mod notices;
 mod record;
 mod report;
@@ -30,6 +31,7 @@ pub(crate) use condition::{ActionFailure, Condition, Cure, FailedAction};
 pub(crate) use epoch::{Epoch, EpochId};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};
 pub(crate) use hooks::{Hook, HookFailure};
+pub(crate) use latency::{Bottleneck, Latency, Probe, Speed, Work};
 pub(crate) use notices::{DiskUsage, Notices, StoppedEvent};
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role, Series};
 pub(crate) use report::{CRASH_WINDOW_MINUTES, FileDamage, NodeReport, REPEATED_CRASHES};
@@ -246,6 +248,9 @@ pub(crate) struct PositionReport {
     /// [`Record::other_branch`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) other_branch: Option<EpochId>,
+    /// Its server was started after this node's last promotion. For the history only.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_restarted: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

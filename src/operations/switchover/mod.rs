@@ -5,6 +5,7 @@
 
 pub(crate) mod drain;
 mod obstacles;
+pub(crate) mod warmup;
 mod watch;
 
 use std::time::{Duration, Instant};
@@ -12,6 +13,7 @@ use std::time::{Duration, Instant};
 use self::obstacles::{obstacle, older_follower};
 use self::watch::{Progress, Watch};
 use super::Answer;
+use crate::cluster::configuration::Configuration;
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
@@ -20,6 +22,7 @@ use crate::health::problems::Problem;
 use crate::health::summary::{Summary, summarize};
 use crate::mysql::admin::overview::{FailedAction, Overview};
 use crate::mysql::history::{self, Promotion, REQUEST_LASTS};
+use crate::mysql::stored;
 use crate::output::{self, confirm};
 use crate::sys::deadline::Deadline;
 
@@ -30,6 +33,8 @@ const CLOSE: u64 = 2;
 const CATCH_UP: Duration = Duration::from_secs(3600);
 /// The timeout of a promotion in the examples, and a little more.
 const END: Duration = Duration::from_secs(200);
+/// How long the new primary may take to add its promotion to the history.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(15);
 const FOLLOW: Duration = Duration::from_secs(30);
 const STEP: Duration = Duration::from_millis(50);
 
@@ -161,8 +166,13 @@ fn lag(overview: &Overview, node: &str) -> Option<u64> {
     Some(overview.member(node)?.lag()?.as_secs())
 }
 
-/// Moves the primary, and waits until commits succeed again and the other nodes replicate.
 pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Health> {
+    warmup::run(context, &plan.from, &plan.to);
+    move_primary(context, plan)
+}
+
+/// Moves the primary without a warm-up, and waits until commits succeed again and the other nodes replicate.
+pub(crate) fn move_primary(context: &mut ClusterContext, plan: &Plan) -> Result<Health> {
     let (from, to) = (&plan.from, &plan.to);
     if !catch_up(context, plan)? {
         output::say(&format!(
@@ -185,7 +195,13 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
             Progress::NotBegun | Progress::Unclear | Progress::Moving => None,
         })
     });
-    let pause = seconds(watch.pause());
+    let observed = watch.pause();
+    let recorded = if matches!(ended, Ok(Some(_))) {
+        recorded_pause(context)
+    } else {
+        None
+    };
+    let pause = seconds(recorded.unwrap_or(observed));
     match ended {
         Ok(None) => {
             output::say(&format!(
@@ -218,6 +234,17 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
             Ok(Health::Critical)
         }
     }
+}
+
+/// The pause according to the new primary's log. This command's own measurement includes the time that it takes to notice the end.
+fn recorded_pause(context: &ClusterContext) -> Option<Duration> {
+    let (id, deadline) = (&context.resource.id, Deadline::after(HISTORY_TIMEOUT));
+    let epoch = stored::epoch(&context.configuration, id).ok()??.number;
+    let entry = deadline.poll_expensive("the history", || {
+        let history = stored::history(&Configuration::ask(&context.tools.with(deadline))?, id)?;
+        Ok(history.into_iter().find(|promotion| promotion.epoch == epoch))
+    });
+    entry.ok()?.downtime()
 }
 
 /// Drains the primary and raises the target's score. Returns whether Pacemaker acted on it; if not, the score is restored.

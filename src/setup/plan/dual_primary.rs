@@ -3,6 +3,7 @@
 use crate::cluster::configuration::{DUAL_PRIMARY_AGENT, writable_attribute};
 use crate::cluster::crm::{Condition, Object, Operation, pairs};
 use crate::cluster::topology::Topology;
+use crate::mysql::dual_primary::AGENT;
 use crate::setup::spec::{ClusterSpec, default_resource};
 use crate::setup::timing::EARLY_FALLBACK;
 
@@ -28,6 +29,7 @@ pub(super) fn adapt(spec: &ClusterSpec, objects: Vec<Object>) -> Vec<Object> {
                 DUAL_PRIMARY_AGENT.clone_into(agent);
                 // Here it would stop a node whose replication is interrupted for a second.
                 params.retain(|(name, _)| name != EARLY_FALLBACK.0);
+                params.retain(|(name, _)| AGENT.params.iter().any(|param| param.name == name));
                 operations.retain(|operation| ["start", "stop", "notify"].contains(&operation.name.as_str()));
                 operations.push(monitor(1));
             }

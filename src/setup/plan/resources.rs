@@ -11,7 +11,7 @@ use crate::cluster::crm::{Condition, Object, Pairs, operation, pairs};
 use crate::cluster::fencing::FENCING_DELAY;
 use crate::cluster::readers;
 use crate::mysql::admin::provision::{OwnCertificate, Parameters};
-use crate::mysql::{SELF_HEAL, score};
+use crate::mysql::{MAX_ACK_LATENCY, MAX_PROBE_LATENCY, SELF_HEAL, score};
 use crate::setup::connectivity::{self, Connectivity};
 use crate::setup::spec::{
     ADMIN_PASSWORD_FILE, ADMIN_USER, Mode, PASSWORD_FILE, REPLICATION_USER, Sbd, ban_id, default_resource,
@@ -111,7 +111,8 @@ pub(super) fn database(
         ("replication_user", REPLICATION_USER),
         ("replication_password_file", PASSWORD_FILE),
     ]);
-    let policy = pairs(&[EARLY_FALLBACK, (SELF_HEAL, "true")]);
+    let mut policy = pairs(&[EARLY_FALLBACK, (SELF_HEAL, "true")]);
+    policy.extend([MAX_ACK_LATENCY, MAX_PROBE_LATENCY].map(|it| (it.name.to_owned(), it.recommended_value())));
     let primitive = Object::Primitive {
         id: resource.id.clone(),
         agent: "ocf:baton:mysql".to_owned(),

@@ -3,9 +3,9 @@
 use lab::family::{Family, Words, both};
 
 use super::errant::REPLICA_HAS_REJOINED;
-use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_9, Scenario, release, test};
-use crate::script::Expect::{CaughtUp, NewPrimary, Prints, Whole};
-use crate::script::Step::{self, CleanUp, Cluster, Expect, In, Pause, Resume, Shell, Sql};
+use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, Prints, Whole};
+use crate::script::Step::{self, CleanUp, Cluster, Expect, In, Measure, Pause, Resume, Shell, Sql, Steps};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
 /// The repair, if it is from the last two minutes.
@@ -35,6 +35,49 @@ const CRASH_WITH_TAIL: Words = both(
     nft "flush chain inet tail$$ out; add rule inet tail$$ out tcp sport 3306 tcp dport { ${ports:-0} } ip daddr { $others } drop"
     setsid --fork sh -c "sleep 30; nft delete table inet tail$$" >/dev/null 2>&1"#,
 );
+/// Drops what the server sends on its present replication connections. The kernel keeps sending that after a crash.
+macro_rules! cut_replication {
+    () => {
+        r#"set -e
+client=$(command -v mariadb || command -v mysql)
+ports=$($client -Ne "SELECT SUBSTRING_INDEX(host, ':', -1) FROM information_schema.processlist
+    WHERE command LIKE 'Binlog Dump%' AND host LIKE '%:%'" | paste -sd,)
+nft "table inet tail$$ { chain out { type filter hook output priority 0; tcp sport 3306 tcp dport { $ports } drop; }; }"
+setsid --fork sh -c "sleep 15; nft delete table inet tail$$" >/dev/null 2>&1
+"#
+    };
+}
+
+/// Whatever the clients are committing reaches no other node. The crash comes before the fallback.
+const QUICK_CRASH_WITH_TAIL: Words = both(concat!(
+    cut_replication!(),
+    "sleep 0.4; pkill -KILL --exact 'mariadbd|mysqld'"
+));
+const REJOINED_IN_PLACE: Words = both(
+    "stat --format '%i %W' /var/lib/mysql/ibdata1 | diff /run/data-identity - || \
+     { grep -E 'cannot roll back|removing the unrep|demote ended' /var/log/pacemaker/pacemaker.log | tail -1; false; }",
+);
+/// The lock keeps the monitor from noticing the end of semi-sync.
+const CRASH_AFTER_COMMIT: Step = Steps(&[
+    Pause,
+    Shell(
+        Successor,
+        both(concat!(
+            cut_replication!(),
+            r#"flock /run/baton/db.actions.lock sh -ec "mysql -e 'SET GLOBAL rpl_semi_sync_source_enabled = OFF;
+            INSERT INTO app.writes VALUES (4000000000, 7); FLUSH LOCAL ENGINE LOGS'; pkill -KILL --exact mysqld""#
+        )),
+    ),
+    Resume,
+    Expect(NewPrimary),
+    Expect(Whole),
+]);
+const SAFE: Step = Expect(Prints(
+    Successor,
+    "baton status",
+    &[both("A failover now loses nothing")],
+));
+
 /// Both replicas report their positions without the primary's last transactions. Then the one that is not promoted gets them.
 const CRASH_WITH_LATE_DELIVERY: Words = both(
     r#"set -e
@@ -69,8 +112,50 @@ const REMOVE_ADDRESS: Words = both("ip address del $VIP/24 dev eth0");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
+        name: "crash-with-tail",
+        story: "the primary crashes with transactions that no replica has, and rejoins",
+        runs: &[
+            release(MARIADB, 2),
+            release(MYSQL_9, 2),
+            release(MYSQL_8_4, 3),
+            release(MYSQL_8_0, 2),
+        ],
+        bound: 5,
+        script: &[
+            SAFE,
+            Shell(
+                Primary,
+                both("stat --format '%i %W' /var/lib/mysql/ibdata1 >/run/data-identity"),
+            ),
+            Measure,
+            Shell(Primary, QUICK_CRASH_WITH_TAIL),
+            Expect(APrimary),
+            SAFE,
+            CleanUp,
+            Expect(Whole),
+            // MariaDB cannot undo the production workload's schema changes.
+            In(Family::MySql, &[Shell(Primary, REJOINED_IN_PLACE)]),
+        ],
+    },
+    Scenario {
         name: "ten-crashes",
         story: "each primary crashes with transactions that no replica has, ten times in a row",
+        runs: &[release(MYSQL_9, 2)],
+        bound: 30,
+        script: &[
+            LATE_FALLBACK,
+            In(Family::MySql, &[TWO_CRASHES; 5]),
+            EARLY_FALLBACK,
+            Expect(Prints(
+                Primary,
+                "baton status --json",
+                &[both("repeated-failovers"), both("exit status 0")],
+            )),
+        ],
+    },
+    Scenario {
+        name: "crashes-after-commit",
+        story: "each primary crashes after InnoDB has committed what no replica has, and is rebuilt",
         runs: &[release(MYSQL_9, 2)],
         bound: 30,
         script: &[
@@ -79,19 +164,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 Primary,
                 both("cd /var/lib/mysql && rm -rf .baton && install -d -o mysql .baton .baton/old"),
             ),
-            In(Family::MySql, &[TWO_CRASHES; 5]),
+            Steps(&[CRASH_AFTER_COMMIT; 3]),
             EARLY_FALLBACK,
-            // A crash after which the replica has everything needs no rebuild. Two are enough to replace a kept copy.
-            Expect(Prints(
-                Primary,
-                "baton history 20 --repairs | grep -c '{primary}  rebuilt from' | grep -vx '[01]'",
-                &[both("exit status 0")],
-            )),
-            Expect(Prints(
-                Primary,
-                "baton status --json",
-                &[both("repeated-failovers"), both("exit status 0")],
-            )),
             // One copy is kept, and what a rebuild by hand has kept is not deleted.
             Shell(
                 Primary,
@@ -115,7 +189,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Primary, CRASH_WITH_LATE_DELIVERY),
             Expect(NewPrimary),
             Cluster("crm_resource --resource db --delete-parameter pre_promote_hook"),
-            // On MySQL the former primary is rebuilt too, and the two rebuilds take turns.
             Expect(Prints(
                 Successor,
                 "baton history 2 --repairs",

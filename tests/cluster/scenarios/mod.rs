@@ -28,6 +28,7 @@ mod interrupted;
 mod isolation;
 mod load;
 mod lone_boot;
+mod long_actions;
 mod maintenance;
 mod operated;
 mod outage;
@@ -41,12 +42,14 @@ mod reload;
 mod restart;
 mod restore;
 mod restraint;
+pub(crate) mod slow;
 mod status;
 mod timing;
 mod tls;
 mod upgrade;
 mod verify;
 mod voter;
+mod warmup;
 mod watcher;
 
 use std::time::Duration;
@@ -105,7 +108,7 @@ impl Scenario {
             // Doctor and verify rightly object to the workload's MEMORY table.
             "doctor" | "rows-compared" => false,
             // These scripts log in while commits wait, which the workload's account changes prevent on MySQL.
-            "ten-crashes" | "replica-ahead-after-crash" => false,
+            "ten-crashes" | "crashes-after-commit" | "replica-ahead-after-crash" => false,
             // Their disks, packets and copy rates are too small for it.
             "both-disks-full" | "receiver-fails" | "rebuild-canceled" | "self-healing-canceled" => false,
             // The workload writes faster than its link carries.
@@ -155,6 +158,9 @@ const TOPICS: &[&[Scenario]] = &[
     boot::SCENARIOS,
     tls::SCENARIOS,
     load::SCENARIOS,
+    long_actions::SCENARIOS,
+    slow::SCENARIOS,
+    warmup::SCENARIOS,
     disk::SCENARIOS,
     fencing::SCENARIOS,
     addresses::SCENARIOS,

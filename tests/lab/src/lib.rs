@@ -23,6 +23,7 @@ mod random;
 pub mod screen;
 mod shape;
 mod slot;
+pub mod slow;
 pub mod sql;
 pub mod timeline;
 pub mod verify;

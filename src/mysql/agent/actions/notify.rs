@@ -49,6 +49,7 @@ fn report_position(resource: &Resource<'_>) -> Result<()> {
     }
     match position(resource, epoch.as_ref()) {
         Ok((position, number)) => resource.cluster.report_position(&PositionReport {
+            has_restarted: false,
             other_branch: resource.store.record()?.other_branch(epoch.as_ref()),
             epoch: epoch.map_or(0, |epoch| epoch.number),
             position,

@@ -218,6 +218,7 @@ fn report_no_position(host: &Host<'_>) -> Result<Outcome> {
         .as_ref()
         .is_none_or(|it| it.node == host.own_name() && !policy.semi_sync);
     host.report_position(&PositionReport {
+        has_restarted: false,
         epoch: epoch.map_or(0, |epoch| epoch.number),
         position: if is_needed {
             ReportedPosition::NoAnswer

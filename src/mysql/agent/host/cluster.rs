@@ -12,6 +12,7 @@ use crate::cluster::store::unreadable_option;
 use crate::cluster::{Cluster, Running};
 use crate::error::{Error, Result};
 use crate::mysql::decide::connectivity::Connectivity;
+use crate::mysql::decide::slowness::Fallback;
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::observe;
 use crate::mysql::state::format::{self, StoredEpoch, versioned};
@@ -172,7 +173,11 @@ impl ClusterState for Host<'_> {
     }
 
     fn report_position(&self, report: &PositionReport) -> Result<()> {
-        let text = json(&versioned(report))?;
+        let has_restarted = self.has_restarted_since(report.epoch);
+        let text = json(&versioned(&PositionReport {
+            has_restarted,
+            ..report.clone()
+        }))?;
         log::info(&format!("publishing {text}"));
         self.tell(|cluster| cluster.set_private(&self.fact("position"), &text))
     }
@@ -199,6 +204,10 @@ impl ClusterState for Host<'_> {
         self.checked_connectivity()
     }
 
+    fn fallback(&self, epoch: &Epoch) -> Fallback {
+        self.fallback_for(epoch).unwrap_or_default()
+    }
+
     fn nodes_short_of_space(&self) -> Result<BTreeSet<String>> {
         let mut notices = self.notices()?;
         notices.retain(|_, it| it.is_short_of_space);
@@ -213,7 +222,7 @@ impl ClusterState for Host<'_> {
         let score = if is_blocked {
             None
         } else {
-            self.score_after_veto(score)?
+            self.score_after_veto(score.map(|wanted| self.score_if_slow(wanted)))?
         };
         self.cluster
             .as_ref()

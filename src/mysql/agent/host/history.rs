@@ -9,9 +9,9 @@ use crate::cluster::totem::Totem;
 use crate::code::Code;
 use crate::error::Result;
 use crate::mysql::history::{Promotion, with};
-use crate::mysql::node::{ClusterState, Store};
-use crate::mysql::state::{Epoch, Role, format};
-use crate::sys::files;
+use crate::mysql::node::{ClusterState, LocalServer, Store};
+use crate::mysql::state::{Epoch, Liveness, Role, format};
+use crate::sys::{clock, files};
 
 /// The addresses have followed by then, and the log has all of it.
 const SETTLED: Duration = Duration::from_secs(5);
@@ -47,15 +47,17 @@ impl Host<'_> {
         let Some(epoch) = record.epoch.filter(|_| record.role == Role::Primary) else {
             return Ok(());
         };
-        if self.unchanged_for("promotion", &epoch.number.to_string())? < SETTLED {
-            return Ok(());
+        match self.unchanged_for("promotion", &epoch.number.to_string())? {
+            // The first monitor runs while the virtual IP starts.
+            Duration::ZERO => Ok(()),
+            age if age < SETTLED => self.note_if_complete(),
+            _ => self.note_own(&epoch),
         }
-        self.note_own(&epoch)
     }
 
-    /// Called before another server starts. Pacemaker does not monitor a new primary until the former one has recovered from its
-    /// crash, which can take minutes, and the alert about the failover waits for the history.
-    pub(crate) fn note_before_start(&self) -> Result<()> {
+    /// Writes the promotion once its virtual IP is up. Also called before another server starts, because Pacemaker does not
+    /// monitor a new primary meanwhile, and the alert about the failover waits for the history.
+    pub(crate) fn note_if_complete(&self) -> Result<()> {
         let record = self.record()?;
         let Some(epoch) = record.epoch.filter(|_| record.role == Role::Primary) else {
             return Ok(());
@@ -64,9 +66,23 @@ impl Host<'_> {
             return Ok(());
         }
         let kept = self.history()?;
-        let awaits_address = kept.last().is_none_or(Promotion::has_address)
+        let awaits_address = (kept.len() < 2 || kept.iter().any(Promotion::has_address))
             && !self.promotion(&epoch, &kept, self.context.log_file()).has_address();
         if awaits_address { Ok(()) } else { self.note_own(&epoch) }
+    }
+
+    /// Whether this node opened that epoch, with another server process than the present one.
+    pub(super) fn has_restarted_since(&self, epoch: u64) -> bool {
+        let own = self
+            .record()
+            .ok()
+            .and_then(|record| record.epoch)
+            .filter(|own| own.number == epoch);
+        let Some(promoted_at) = own.and_then(|own| clock::unix_seconds_of(&own.opened_at)) else {
+            return false;
+        };
+        let serving_ms = clock::unix_millis() - 1000 * i128::from(promoted_at + 1);
+        matches!(self.liveness(), Ok(Liveness::Running(server)) if server.age().as_millis().cast_signed() < serving_ms)
     }
 
     /// A promotion that fails half-way opens an epoch too, and does not belong in the history.
@@ -140,17 +156,26 @@ impl Host<'_> {
     /// Without a log, only the phases are missing.
     fn promotion(&self, epoch: &Epoch, kept: &[Promotion], log_file: Option<&str>) -> Promotion {
         let attempts = kept.last().map_or(1, |last| epoch.number.saturating_sub(last.epoch));
-        let log = log_file.and_then(|path| files::tail(Path::new(path), TAIL * attempts.clamp(1, 16)).ok());
-        let cluster = self.cluster.as_ref().filter(|_| log.is_some());
+        let cluster = self.cluster.as_ref().filter(|_| log_file.is_some());
         let totem = cluster.and_then(|cluster| cluster.totem().ok());
         let node_timeout = totem.map(Totem::longest_detection).unwrap_or_default();
-        Promotion::of(
-            epoch,
-            kept.last(),
-            self.instance(),
-            &log.unwrap_or_default(),
-            node_timeout,
-        )
+        let from_tail = |attempts: u64| {
+            let log = log_file.and_then(|path| files::tail(Path::new(path), TAIL * attempts.clamp(1, 16)).ok());
+            Promotion::of(
+                epoch,
+                kept.last(),
+                self.instance(),
+                &log.unwrap_or_default(),
+                node_timeout,
+            )
+        };
+        // A long outage began before the usual part of the log.
+        let promotion = from_tail(attempts);
+        if promotion.downtime().is_none() && epoch.former.is_some() {
+            from_tail(attempts + 3)
+        } else {
+            promotion
+        }
     }
 
     /// Called before the promotion score is withdrawn. The successor finds in its log how long a primary's monitor has waited.

@@ -204,7 +204,7 @@ impl Host<'_> {
     }
 
     /// The epoch in which this node is primary, or was until its server crashed.
-    fn term(&self) -> Option<Epoch> {
+    pub(super) fn term(&self) -> Option<Epoch> {
         let record = self.record().ok()?;
         record.epoch.filter(|_| record.role == Role::Primary)
     }

@@ -7,6 +7,7 @@ mod cluster;
 mod connectivity;
 mod events;
 mod failure;
+mod give_up;
 pub(crate) mod history;
 mod hooks;
 pub(crate) mod locks;
@@ -15,6 +16,7 @@ mod rebuild;
 mod record;
 mod recover;
 mod server;
+mod slowness;
 pub(crate) mod store;
 mod truncate;
 

@@ -9,7 +9,10 @@ use super::delivery::{ASK, is_stalled, is_undelivered, not_ready};
 use crate::cluster::Running;
 use crate::error::{During, Error, Result};
 use crate::mysql::agent::resource::Resource;
-use crate::mysql::decide::ackers::{ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step};
+use crate::mysql::decide::ackers::{
+    ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step, next_ackers,
+};
+use crate::mysql::decide::slowness::Fallback;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::Database;
 use crate::mysql::state::{Epoch, Record, Role, Server};
@@ -54,7 +57,8 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<St
     let mut findings = Findings {
         position: server.binlog_position.clone(),
         stopping: resource.store.announced_stops()?,
-        stalled: is_stalled(resource, server, own)?,
+        stalled: is_stalled(resource, server, own)?
+            || server.semi_sync.waits_for() > 0 && resource.cluster.fallback(own) == Fallback::Forced,
         unacknowledged: server.semi_sync.unacknowledged != record.unacknowledged,
     };
     let policy = resource.config.policy;
@@ -185,7 +189,13 @@ fn step(resource: &Resource<'_>, own: &Epoch, gone: &BTreeSet<String>, findings:
         instances: resource.context.instances,
     };
     if matches!(list_step(&situation), ListStep::WaitFor(more) if more > server.semi_sync.waits_for()) {
-        situation.not_ready = not_ready(resource, own, &findings.position);
+        situation.not_ready = match resource.cluster.fallback(&Epoch {
+            ackers: next_ackers(&situation),
+            ..own.clone()
+        }) {
+            Fallback::Forced => usize::MAX,
+            Fallback::Usual | Fallback::Postponed => not_ready(resource, own, &findings.position),
+        };
     }
     match list_step(&situation) {
         ListStep::Nothing => return Ok(false),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::mysql::agent::resource::Resource;
+use crate::mysql::decide::slowness::Fallback;
 use crate::mysql::gtid::Position;
 use crate::mysql::state::{Epoch, Server};
 use crate::ocf::log;
@@ -14,6 +15,8 @@ pub(super) const ASK: Duration = Duration::from_secs(1);
 /// Longer, because semi-sync stays off for a replica that is too slow.
 const ASK_READY: Duration = Duration::from_secs(3);
 
+/// Long enough for a slow primary to be replaced.
+const POSTPONEMENT: Duration = Duration::from_secs(20);
 /// Pacemaker's timers may fire this much early. Without it, an `alone_after` of one monitor interval would often take two.
 const TIMER_JITTER: Duration = Duration::from_millis(250);
 
@@ -75,6 +78,13 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
     let lasts = resource.store.unchanged_for("waiting", &progress)?;
     if !is_waiting || lasts.is_zero() {
         return Ok(false);
+    }
+    if lasts < POSTPONEMENT && semi_sync.clients >= waits && resource.cluster.fallback(epoch) == Fallback::Postponed {
+        // This primary's own slowness does not explain a replica that hangs.
+        let found = deliveries(resource, epoch, &server.binlog_position, ASK_READY);
+        if found.len() - count(&found, Delivery::Unreachable) >= waits {
+            return Ok(false);
+        }
     }
     let connectivity = resource.cluster.connectivity();
     if lasts.saturating_add(TIMER_JITTER) >= connectivity.alone_after(resource.config.policy.alone_after) {

@@ -32,6 +32,7 @@ fn an_election_of_five_nodes_with_ten_thousand_intervals_is_proven() {
             (
                 node(index),
                 serde_json::to_string(&PositionReport {
+                    has_restarted: false,
                     other_branch: None,
                     epoch: 3,
                     position,

@@ -10,6 +10,7 @@ pub(crate) fn report(node: &str, gtids: Option<GtidState>) -> (String, PositionR
 
 pub(crate) fn said(position: ReportedPosition) -> PositionReport {
     PositionReport {
+        has_restarted: false,
         other_branch: None,
         epoch: 3,
         position,

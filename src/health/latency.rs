@@ -1,0 +1,107 @@
+//! Names the slow node, from the latencies that the agents publish.
+
+use super::problems::Problem;
+use crate::code::Code;
+use crate::context::ClusterContext;
+use crate::mysql::admin::overview::{Bottleneck, Latency, Member, Overview, Speed};
+
+/// The agent of a stopped server does not withdraw its figures, and no monitor runs in maintenance mode.
+pub(super) fn current<'a>(context: &ClusterContext, member: &'a Member) -> Option<&'a Latency> {
+    let (id, node) = (&context.resource.id, &member.node);
+    let is_monitored = context.is_available_on(id, node) && !context.configuration.is_in_maintenance(id, node);
+    member
+        .latency
+        .as_ref()
+        .filter(|it| is_monitored && member.transition().is_none() && it.probe_us > 0)
+}
+
+pub(super) fn milliseconds(micros: u64) -> String {
+    match micros {
+        ..10_000 => format!("{}.{} ms", micros / 1000, micros % 1000 / 100),
+        _ => format!("{} ms", micros / 1000),
+    }
+}
+
+fn slow_node(node: &str, text: &str, resource: Option<Bottleneck>) -> Problem {
+    let command = match resource {
+        Some(Bottleneck::Network) => "ip -statistics link",
+        _ => "vmstat 1 5",
+    };
+    Problem::on(
+        node,
+        format!("{text}. To find the cause, run there:"),
+        Some(command.to_owned()),
+    )
+}
+
+fn describe(resource: Bottleneck, latency: &Latency) -> String {
+    match resource {
+        Bottleneck::Network => "its network is slow or loses packets".to_owned(),
+        _ => format!(
+            "its {resource} is slow: baton's probes take {}",
+            milliseconds(latency.probe_us)
+        ),
+    }
+}
+
+/// Slowness that clients feel, or that has cost the protection of semi-sync.
+pub(super) fn problems(context: &ClusterContext, overview: &Overview, primary: Option<&str>) -> Vec<Problem> {
+    let mut found = Vec::new();
+    let Some((primary, latency)) = primary.and_then(|node| Some((node, current(context, overview.member(node)?)?)))
+    else {
+        return found;
+    };
+    if let Speed::Failing(resource) = latency.speed {
+        let text = format!(
+            "{}, and its load does not explain that. With max_probe_latency, a fast semi-sync replica takes over",
+            describe(resource, latency)
+        );
+        found.push(slow_node(primary, &text, Some(resource)).coded(Code::SlowNode));
+    }
+    let effect = match latency.ack_us {
+        _ if latency.excludes_replicas => {
+            "commits do not wait for this replica until it has been fast for a while (max_ack_latency)".to_owned()
+        }
+        Some(wait) if latency.has_slow_replica => format!(
+            "commits wait {} for this replica's acknowledgements",
+            milliseconds(wait)
+        ),
+        _ => return found,
+    };
+    for node in overview.epoch.iter().flat_map(|epoch| epoch.ackers.keys()) {
+        let problem = match overview.member(node).and_then(|member| current(context, member)) {
+            Some(
+                own @ Latency {
+                    speed: Speed::Slow(resource),
+                    ..
+                },
+            ) => slow_node(
+                node,
+                &format!("{effect}; {}", describe(*resource, own)),
+                Some(*resource),
+            ),
+            _ => slow_node(
+                node,
+                &format!("{effect}; its machine, or its link to {primary}, has been slow"),
+                None,
+            ),
+        };
+        found.push(problem.coded(Code::SlowNode));
+    }
+    found
+}
+
+/// Any other slowness.
+pub(super) fn notice(context: &ClusterContext, overview: &Overview, member: &Member) -> Option<Problem> {
+    let latency = current(context, member)?;
+    let Speed::Slow(resource) = latency.speed else {
+        return None;
+    };
+    let known = problems(context, overview, context.primary().as_deref());
+    let text = format!("{}. It may be overloaded", describe(resource, latency));
+    let notice = slow_node(&member.node, &text, Some(resource)).coded(Code::HighLatency);
+    known
+        .iter()
+        .all(|problem| problem.node != notice.node)
+        .then_some(notice)
+}

@@ -1,0 +1,143 @@
+//! What follows from the server and the reports of one node. Nothing here does I/O.
+
+use std::time::Duration;
+
+use super::overview::Member;
+use crate::code::Code;
+use crate::mysql::decide::score;
+use crate::mysql::decide::takeover::Candidate;
+use crate::mysql::gtid::Position;
+use crate::mysql::state::{
+    ActionFailure, Condition, Cure, FailedAction, FileDamage, Link, RelayLog, Thread, ThreadError,
+};
+
+impl Member {
+    /// Why the server cannot be asked.
+    pub(crate) fn silence(&self) -> Option<&str> {
+        self.server.as_ref().err().map(String::as_str)
+    }
+
+    /// Whether its GTIDs are known, and name the same transactions as the primary's. After `RESET MASTER` they do not.
+    pub(crate) fn is_comparable(&self) -> bool {
+        self.server.is_ok() && !self.has(Code::GtidsReset) && !self.has(Code::NoGtidPosition)
+    }
+
+    /// Whether applications can write.
+    pub(crate) fn is_writable(&self) -> bool {
+        self.server.as_ref().is_ok_and(|server| !server.read_only)
+    }
+
+    /// What the server has executed.
+    pub(crate) fn position(&self) -> Option<Position> {
+        Some(self.server.as_ref().ok()?.gtids.resume_position())
+    }
+
+    pub(crate) fn gtid_domain(&self) -> Option<u32> {
+        Some(self.server.as_ref().ok()?.gtid_domain)
+    }
+
+    pub(crate) fn version(&self) -> Option<&str> {
+        Some(&self.server.as_ref().ok()?.version)
+    }
+
+    pub(crate) fn replicates(&self) -> bool {
+        self.link()
+            .is_some_and(|link| link.receiver == Thread::Running && link.applier == Thread::Running)
+    }
+
+    pub(crate) fn has_stopped_applier(&self) -> bool {
+        self.link().is_some_and(|link| link.applier == Thread::Stopped)
+    }
+
+    /// Whether its applier is working on a backlog.
+    pub(crate) fn is_applying(&self) -> bool {
+        let has_backlog = self
+            .server
+            .as_ref()
+            .is_ok_and(|server| !server.gtids.pending().is_empty());
+        has_backlog && self.link().is_some_and(|link| link.applier == Thread::Running)
+    }
+
+    /// Whether this replica has all that its primary has, and nothing else, as soon as it has executed it.
+    pub(crate) fn is_faithful(&self) -> bool {
+        let is_whole = self.link().is_some_and(|link| link.filter.is_none());
+        self.replicates() && is_whole && !self.needs_rebuild()
+    }
+
+    pub(crate) fn damage(&self) -> Option<&FileDamage> {
+        self.report.as_ref()?.damage.as_ref()
+    }
+
+    pub(crate) fn cure(&self) -> Option<Cure> {
+        self.condition.as_ref()?.cure
+    }
+
+    pub(crate) fn needs_rebuild(&self) -> bool {
+        self.cure() == Some(Cure::Rebuild)
+    }
+
+    pub(crate) fn has(&self, code: Code) -> bool {
+        self.condition.as_ref().is_some_and(|condition| condition.code == code)
+    }
+
+    /// The progress of its server's startup or shutdown, while that lasts.
+    pub(crate) fn transition(&self) -> Option<&Condition> {
+        self.condition
+            .as_ref()
+            .filter(|it| matches!(it.code, Code::Starting | Code::Stopping))
+    }
+
+    pub(crate) fn failure_of(&self, action: FailedAction) -> Option<&ActionFailure> {
+        self.failure.as_ref().filter(|failure| failure.action == action)
+    }
+
+    /// Why the receiver's last attempt to reconnect failed.
+    pub(crate) fn connection_error(&self) -> Option<&ThreadError> {
+        let link = self.link().filter(|link| link.receiver == Thread::Connecting)?;
+        link.receiver_error.as_ref()
+    }
+
+    /// The promotion score that its next monitor will set, if it is a healthy semi-sync replica.
+    pub(crate) fn next_score(&self) -> Option<i64> {
+        let is_healthy = self.acknowledges && self.condition.is_none() && self.notices.veto().is_none();
+        is_healthy.then_some(score::REPLICA_ACKNOWLEDGING.into())
+    }
+
+    /// How old the transaction is that this replica executes now.
+    pub(crate) fn lag(&self) -> Option<Duration> {
+        self.link().filter(|_| !self.is_quarantined())?.lag
+    }
+
+    pub(crate) fn is_quarantined(&self) -> bool {
+        self.condition.as_ref().is_some_and(|condition| condition.quarantined)
+    }
+
+    /// Whether its agent is of the first release of format 2, which counts no relay log deletions on MySQL. It always notes 0,
+    /// so its record cannot be compared with the server.
+    pub(crate) fn has_untracked_relay_log(&self) -> bool {
+        let (Ok(server), Some(status)) = (&self.server, &self.status) else {
+            return false;
+        };
+        let is_untracked = |noted: &RelayLog| noted.marks == [0].into() && !server.still_has(noted);
+        status.generation.is_none() && status.acker.relay_log.as_ref().is_some_and(is_untracked)
+    }
+
+    pub(super) fn has_skipped(&self) -> bool {
+        self.status.as_ref().is_some_and(|status| status.skipped.is_some())
+    }
+
+    pub(super) fn link(&self) -> Option<&Link> {
+        self.server.as_ref().ok()?.link.as_ref()
+    }
+
+    pub(super) fn candidate(&self) -> Option<Candidate<'_>> {
+        Some(Candidate {
+            node: &self.node,
+            server: self.server.as_ref().ok()?,
+            source: self.source.as_deref(),
+            status: self.status.as_ref(),
+            quarantined: self.is_quarantined(),
+            incomplete: self.cure() == Some(Cure::AcceptLoss),
+        })
+    }
+}

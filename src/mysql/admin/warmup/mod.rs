@@ -1,0 +1,115 @@
+//! Buffer pool warm-up: a replica loads the pages that the primary has cached, so that it is as fast after its promotion.
+
+mod pages;
+mod pool;
+
+use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::configuration::Resource;
+use crate::error::Result;
+use crate::mysql::config::{self, Config};
+use crate::mysql::server::connect;
+use crate::sys::deadline::Deadline;
+use crate::sys::files::{Lock, RUN_DIRECTORY};
+use pages::Pages;
+use pool::Pool;
+
+/// The pages of one load before a switchover, and of one in the background: 512 MB and 64 MB at the usual page size.
+const BATCH: usize = 32_768;
+const BACKGROUND_BATCH: usize = 4096;
+const BACKGROUND_PAUSE: Duration = Duration::from_secs(2);
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct Loaded {
+    pub(crate) bytes: u64,
+    /// What the replica lacked at first.
+    pub(crate) missing_bytes: u64,
+}
+
+pub(crate) struct Warmup {
+    config: Config,
+    resource: String,
+    pub(crate) timeout: Duration,
+}
+
+impl Warmup {
+    /// None if it is turned off.
+    pub(crate) fn of(resource: &Resource) -> Result<Option<Warmup>> {
+        let ((_, config), resource) = (config::of(resource, "", Duration::ZERO)?, resource.id.clone());
+        Ok(config.warmup_timeout.map(|timeout| Warmup {
+            config,
+            resource,
+            timeout,
+        }))
+    }
+
+    /// The service and a switchover use the same dump file and the same variables.
+    fn lock(&self, deadline: Deadline) -> Result<Lock> {
+        let path = Path::new(RUN_DIRECTORY).join(format!("{}.warmup.lock", self.resource));
+        deadline.poll("another warm-up", LOCK_POLL_INTERVAL, || Lock::try_take(&path))
+    }
+
+    /// On the primary: stores the list of its cached pages.
+    pub(crate) fn publish(&self) -> Result<()> {
+        let deadline = Deadline::after(self.timeout);
+        let (_lock, mut pool) = (self.lock(deadline)?, Pool::open(&self.config, deadline)?);
+        pool.cached()?.store(&mut pool.session)
+    }
+
+    /// On a replica: loads what it lacks of that list, at full speed.
+    pub(crate) fn load(&self, primary: &str) -> Result<Loaded> {
+        let deadline = Deadline::after(self.timeout);
+        let (_lock, mut pool) = (self.lock(deadline)?, Pool::open(&self.config, deadline)?);
+        let missing = self.missing(&mut pool, primary)?;
+        let mut loaded = Loaded {
+            bytes: 0,
+            missing_bytes: missing.len() as u64 * pool.page_size,
+        };
+        for batch in missing.chunks(BATCH) {
+            if deadline.expired() || !pool.unthrottled(batch.len() as u64 + 1, |pool| pool.load(batch))? {
+                break;
+            }
+            loaded.bytes += batch.len() as u64 * pool.page_size;
+        }
+        Ok(loaded)
+    }
+
+    /// The same slowly.
+    pub(crate) fn load_in_background(&self, primary: &str) -> Result<()> {
+        let deadline = Deadline::after(self.timeout);
+        let mut pool = Pool::open(&self.config, deadline)?;
+        let missing = self.lock(deadline).and_then(|_lock| self.missing(&mut pool, primary))?;
+        for batch in missing.chunks(BACKGROUND_BATCH) {
+            if deadline.expired() || !self.lock(deadline).and_then(|_lock| pool.load(batch))? {
+                break;
+            }
+            deadline.pause(BACKGROUND_PAUSE);
+        }
+        Ok(())
+    }
+
+    /// As this node's tablespace IDs and page numbers.
+    fn missing(&self, pool: &mut Pool<'_>, primary: &str) -> Result<Vec<(u64, u64)>> {
+        let mut pages = Pages::fetch(&mut connect::remote_connection(
+            &self.config,
+            primary,
+            self.config.hang_timeout,
+        )?)?;
+        pages.subtract(&pool.cached()?);
+        let local =
+            |(name, page): (&str, u64)| Some((pool.tablespaces.get(name).filter(|it| page < it.pages)?.id, page));
+        Ok(pages.iter().filter_map(local).take(pool.capacity).collect())
+    }
+
+    /// How much the server of `node` has read into its buffer pool since it started.
+    pub(crate) fn bytes_read(&self, node: &str) -> Result<u64> {
+        let mut server = connect::remote_connection(&self.config, node, self.config.hang_timeout)?;
+        server
+            .row("SHOW GLOBAL STATUS LIKE 'Innodb_data_read'")?
+            .number(&["Value"])
+    }
+}

@@ -1,0 +1,98 @@
+//! A set of InnoDB pages, and the table `baton.cached_pages`, from which replicas read the primary's. It is not replicated.
+
+use std::collections::BTreeMap;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+use crate::error::Result;
+use crate::mysql::connection::{Connection, Statement, quote};
+
+/// The pages in one bitmap.
+const SEGMENT: u64 = 1 << 16;
+const ROWS_PER_INSERT: usize = 50;
+const CREATE: &str = "CREATE TABLE IF NOT EXISTS baton.cached_pages (id INT PRIMARY KEY, tablespace TEXT NOT NULL, \
+    segment INT UNSIGNED NOT NULL, bitmap TEXT NOT NULL) ENGINE=InnoDB CHARSET=utf8mb4 \
+    COMMENT='the contents of the buffer pool, written by baton, not replicated'";
+
+/// Bitmaps by tablespace and segment. Tablespaces have the same names on all nodes, but not the same IDs.
+#[derive(Default)]
+pub(super) struct Pages(BTreeMap<(String, u64), Vec<u8>>);
+
+impl Pages {
+    pub(super) fn insert(&mut self, tablespace: &str, page: u64) {
+        let bitmap = self.0.entry((tablespace.to_owned(), page / SEGMENT)).or_default();
+        let byte = (page % SEGMENT / 8) as usize;
+        bitmap.resize(bitmap.len().max(byte + 1), 0);
+        bitmap[byte] |= 1 << (page % 8);
+    }
+
+    pub(super) fn subtract(&mut self, other: &Pages) {
+        for (key, bitmap) in &mut self.0 {
+            for (byte, theirs) in bitmap.iter_mut().zip(other.0.get(key).into_iter().flatten()) {
+                *byte &= !theirs;
+            }
+        }
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.0.iter().flat_map(|((tablespace, segment), bitmap)| {
+            let bits = (0..8 * bitmap.len()).filter(|bit| bitmap[bit / 8] & (1 << (bit % 8)) != 0);
+            bits.map(move |bit| (tablespace.as_str(), segment * SEGMENT + bit as u64))
+        })
+    }
+
+    /// The session must not write to the binary log.
+    pub(super) fn store(&self, session: &mut Connection) -> Result<()> {
+        for statement in [CREATE, "BEGIN", "DELETE FROM baton.cached_pages"] {
+            session.run(statement)?;
+        }
+        let mut rows = Vec::new();
+        for (id, ((tablespace, segment), bitmap)) in self.0.iter().enumerate() {
+            rows.push(format!(
+                "({id}, {}, {segment}, '{}')",
+                quote(tablespace),
+                STANDARD.encode(bitmap)
+            ));
+        }
+        for rows in rows.chunks(ROWS_PER_INSERT) {
+            let insert = "INSERT INTO baton.cached_pages";
+            session.run(Statement::shown_as(
+                format!("{insert} VALUES {}", rows.join(",")),
+                insert,
+            ))?;
+        }
+        session.run("COMMIT")
+    }
+
+    pub(super) fn fetch(primary: &mut Connection) -> Result<Pages> {
+        let mut pages = Pages::default();
+        for row in primary.rows("SELECT tablespace, segment, bitmap FROM baton.cached_pages")? {
+            let key = (row.text(&["tablespace"])?.to_owned(), row.number(&["segment"])?);
+            pages
+                .0
+                .insert(key, STANDARD.decode(row.text(&["bitmap"])?).unwrap_or_default());
+        }
+        Ok(pages)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_difference_has_the_pages_that_only_one_set_has() {
+        let (mut primary, mut replica) = (Pages::default(), Pages::default());
+        for page in [0, 7, 8, 65_535, 65_536] {
+            primary.insert("shop/orders", page);
+        }
+        replica.insert("shop/orders", 7);
+        replica.insert("shop/items", 8);
+        primary.subtract(&replica);
+        assert_eq!(
+            Vec::from_iter(primary.iter().map(|(_, page)| page)),
+            [0, 8, 65_535, 65_536]
+        );
+    }
+}

@@ -1,0 +1,227 @@
+//! Whether a node or its replicas are slow, according to its recent probes. docs/slow-nodes.md has the rules in words.
+
+use std::time::Duration;
+
+use crate::mysql::state::{Bottleneck, Latency, Probe, Speed, Work};
+
+/// The periods by which a node's own probes, its replicas' acknowledgements, and its load are judged.
+pub(crate) const WINDOW_MS: u64 = 18_000;
+const ACK_WINDOW_MS: u64 = 12_000;
+const LOAD_WINDOW_MS: u64 = 8_000;
+/// Between two probes while anything is slow.
+pub(crate) const SHORT_INTERVAL_MS: u64 = 200;
+/// One stall of 5 s, with the probes around it, does not count.
+const SINGLE_STALL_MS: u64 = 7_000;
+/// What a lost ping counts for. TCP pauses after a loss, and carries far more packets than the probes.
+const LOST_PING_MS: u64 = 1_000;
+/// Shares of the time with slow probes.
+const SLOW_PERCENT: u64 = 35;
+const NORMAL_PERCENT: u64 = 20;
+/// In bytes per second: no working disk or network is saturated below the first rate, and none has failed above the second.
+const IDLE_RATE: u64 = 1 << 20;
+const BUSY_RATE: u64 = 50 << 20;
+/// From this rate of the binary log on, commits wait for their own size.
+const BULK_RATE: u64 = 8 << 20;
+/// In milliseconds per second: a server that uses less CPU is not overloaded, and one that uses more of each core is not starved.
+const IDLE_CPU: u64 = 200;
+const BUSY_CPU: u64 = 400;
+
+/// The probes of one node, oldest first, and what they are compared with.
+pub(crate) struct Measurements<'a> {
+    pub(crate) probes: &'a [Probe],
+    pub(crate) max_probe: Duration,
+    pub(crate) max_ack: Duration,
+    pub(crate) cores: u64,
+}
+
+fn exceeds(micros: u64, limit: Duration) -> bool {
+    Duration::from_micros(micros) > limit
+}
+
+fn span(probes: &[Probe]) -> u64 {
+    probes.iter().map(|probe| probe.span_ms).sum()
+}
+
+fn percent(probes: &[Probe], slow_ms: impl Fn(&Probe) -> u64) -> u64 {
+    100 * probes.iter().map(slow_ms).sum::<u64>() / span(probes).max(1)
+}
+
+/// The mean over time, and not over the probes: there are few of those during a stall.
+fn mean(probes: &[Probe], value: impl Fn(&Probe) -> u64) -> u64 {
+    probes.iter().map(|probe| value(probe) * probe.span_ms).sum::<u64>() / span(probes).max(1)
+}
+
+impl Measurements<'_> {
+    fn last(&self, window_ms: u64) -> &[Probe] {
+        let start = self
+            .probes
+            .last()
+            .map_or(0, |probe| probe.at_ms)
+            .saturating_sub(window_ms);
+        &self.probes[self.probes.partition_point(|probe| probe.at_ms <= start)..]
+    }
+
+    /// For how long this probe shows a resource to be slow.
+    fn slow_ms(&self, probe: &Probe, resource: Bottleneck) -> u64 {
+        let micros = match (resource, probe.ping_us) {
+            (Bottleneck::Cpu, _) => probe.query_us,
+            (Bottleneck::Disk, _) => probe.write_us,
+            (Bottleneck::Network, Some(micros)) => micros,
+            // An address that no longer answers at all is left to the connectivity check.
+            (Bottleneck::Network, None) if self.last(LOAD_WINDOW_MS).iter().all(|it| it.ping_us.is_none()) => 0,
+            (Bottleneck::Network, None) => return LOST_PING_MS,
+        };
+        if exceeds(micros, self.max_probe) {
+            probe.span_ms.min(micros / 1000 + 2 * SHORT_INTERVAL_MS)
+        } else {
+            0
+        }
+    }
+
+    fn own_slow_ms(&self, probe: &Probe) -> u64 {
+        let all = [Bottleneck::Cpu, Bottleneck::Disk, Bottleneck::Network].map(|it| self.slow_ms(probe, it));
+        all.into_iter().max().unwrap_or_default()
+    }
+
+    fn ack_slow_ms(&self, probe: &Probe) -> u64 {
+        if exceeds(probe.ack_us, self.max_ack) {
+            probe.span_ms.min(probe.ack_total_ms)
+        } else {
+            0
+        }
+    }
+
+    /// Whether much of the window was slow, even without its longest stall.
+    fn is_sustained(&self, window_ms: u64, slow_ms: impl Fn(&Probe) -> u64) -> bool {
+        let probes = self.last(window_ms);
+        let stalls = probes.split(|probe| slow_ms(probe) == 0);
+        let stalls = Vec::from_iter(stalls.map(|stall| stall.iter().map(&slow_ms).sum::<u64>()));
+        let ignored = stalls.iter().max().map_or(0, |longest| SINGLE_STALL_MS.min(*longest));
+        100 * (stalls.iter().sum::<u64>() - ignored) >= SLOW_PERCENT * (span(probes).max(window_ms) - ignored)
+    }
+
+    /// Whether this node itself was slow for much of this recent period.
+    pub(crate) fn was_slow_within(&self, window_ms: u64) -> bool {
+        percent(self.last(window_ms), |probe| self.own_slow_ms(probe)) >= SLOW_PERCENT
+    }
+
+    /// Per second.
+    pub(crate) fn load(&self) -> Work {
+        let probes = self.last(LOAD_WINDOW_MS);
+        let total = probes.iter().fold(Work::default(), |sum, probe| {
+            sum.combine(probe.work, u64::saturating_add)
+        });
+        total.combine(total, |amount, _| amount.saturating_mul(1000) / span(probes).max(1))
+    }
+
+    /// Whether nothing has reduced [`Measurements::load`].
+    pub(crate) fn is_load_usual(&self) -> bool {
+        let probes = self.last(LOAD_WINDOW_MS);
+        let slow = percent(probes, |probe| {
+            self.own_slow_ms(probe).max(self.stricter().ack_slow_ms(probe))
+        });
+        span(probes) >= LOAD_WINDOW_MS && slow < NORMAL_PERCENT / 2
+    }
+
+    pub(crate) fn of_replica(&self) -> Latency {
+        let probes = self.last(WINDOW_MS);
+        let share = |resource| percent(probes, |probe| self.slow_ms(probe, resource));
+        let speed = if self.is_sustained(WINDOW_MS, |probe| self.own_slow_ms(probe)) {
+            // A lack of CPU delays the other probes too.
+            Speed::Slow(match share(Bottleneck::Cpu) {
+                NORMAL_PERCENT.. => Bottleneck::Cpu,
+                _ if share(Bottleneck::Network) > share(Bottleneck::Disk) => Bottleneck::Network,
+                _ => Bottleneck::Disk,
+            })
+        } else if span(probes) >= LOAD_WINDOW_MS && percent(probes, |probe| self.own_slow_ms(probe)) < NORMAL_PERCENT {
+            Speed::Normal
+        } else {
+            Speed::Unsteady
+        };
+        let probe_us = mean(self.last(LOAD_WINDOW_MS), |it| {
+            it.query_us + it.write_us + it.ping_us.unwrap_or_default()
+        });
+        Latency {
+            speed,
+            probe_us,
+            ..Latency::default()
+        }
+    }
+
+    /// `usual` is this primary's load when it was last usual.
+    pub(crate) fn of_primary(&self, usual: Work) -> Latency {
+        let mut latency = self.of_replica();
+        let waits = Vec::from_iter(
+            self.last(LOAD_WINDOW_MS)
+                .iter()
+                .copied()
+                .filter(|probe| probe.ack_us > 0),
+        );
+        latency.ack_us = (!waits.is_empty()).then(|| mean(&waits, |probe| probe.ack_us));
+        match latency.speed {
+            Speed::Slow(resource) if self.harms_clients(resource, usual) && !self.is_overloaded(resource, usual) => {
+                latency.speed = Speed::Failing(resource);
+            }
+            Speed::Slow(_) | Speed::Failing(_) => {}
+            Speed::Normal | Speed::Unsteady => latency.has_slow_replica = self.has_slow_replica(),
+        }
+        latency
+    }
+
+    fn harms_clients(&self, resource: Bottleneck, usual: Work) -> bool {
+        let commits_less = self.commits_less(usual);
+        let probes = self.last(LOAD_WINDOW_MS);
+        // A busy router may be slow to answer pings, and still forward everything else.
+        if resource == Bottleneck::Network {
+            return commits_less && probes.iter().any(|probe| self.stricter().ack_slow_ms(probe) > 0);
+        }
+        commits_less
+            || exceeds(
+                mean(probes, |probe| probe.query_us + probe.write_us),
+                5 * self.max_probe,
+            )
+    }
+
+    /// An overloaded server uses as much of the scarce resource as before, or more. A failing machine gives it less.
+    fn is_overloaded(&self, resource: Bottleneck, usual: Work) -> bool {
+        let now = self.load();
+        let uses_cpu =
+            |percent: u64| now.cpu_ms >= (usual.cpu_ms * percent / 100).clamp(IDLE_CPU, BUSY_CPU * self.cores.max(1));
+        let transfers = |now: u64, usual: u64| now >= (usual / 10 * 9).clamp(IDLE_RATE, BUSY_RATE);
+        match resource {
+            Bottleneck::Cpu => uses_cpu(90),
+            Bottleneck::Disk => transfers(now.disk_bytes, usual.disk_bytes) || uses_cpu(130),
+            Bottleneck::Network => transfers(now.network_bytes, usual.network_bytes),
+        }
+    }
+
+    /// Whether clients commit less, and wait a third of the limit. That suffices if the replica's own probes are slow too.
+    pub(crate) fn suspects_replica(&self, usual: Work) -> bool {
+        self.commits_less(usual) && self.stricter().of_primary(usual).has_slow_replica
+    }
+
+    fn stricter(&self) -> Measurements<'_> {
+        Measurements {
+            max_ack: self.max_ack / 3,
+            ..*self
+        }
+    }
+
+    fn commits_less(&self, usual: Work) -> bool {
+        10 * self.load().commits < 8 * usual.commits
+    }
+
+    fn has_slow_replica(&self) -> bool {
+        let probes = self.last(ACK_WINDOW_MS);
+        // If no acknowledgement arrives at all, `alone_after` applies.
+        let late = probes
+            .iter()
+            .filter(|probe| probe.work.commits > 0 && self.ack_slow_ms(probe) > 0);
+        let own = percent(probes, |probe| self.own_slow_ms(probe));
+        self.is_sustained(ACK_WINDOW_MS, |probe| self.ack_slow_ms(probe))
+            && late.count() >= 3
+            && 2 * own <= percent(probes, |probe| self.ack_slow_ms(probe))
+            && percent(probes, |probe| self.slow_ms(probe, Bottleneck::Network)) < NORMAL_PERCENT / 2
+            && self.load().binlog_bytes < BULK_RATE
+    }
+}

@@ -1,0 +1,135 @@
+use std::time::Duration;
+
+use crate::mysql::decide::latency::Measurements;
+use crate::mysql::decide::slowness::{Reaction, is_faster_successor, stays_asynchronous};
+use crate::mysql::state::{Bottleneck, Latency, Probe, Speed, Work};
+
+/// Per second.
+const USUAL: Work = Work {
+    commits: 400,
+    cpu_ms: 600,
+    disk_bytes: 8 << 20,
+    network_bytes: 4 << 20,
+    binlog_bytes: 1 << 20,
+};
+
+/// The verdict after 20 s of normal probes, and so many seconds of changed ones, in which the server does a tenth of its work.
+fn after(seconds: u64, change: impl Fn(u64, &mut Probe)) -> Latency {
+    let mut probes = Vec::new();
+    for index in 0..4 * (20 + seconds) {
+        let mut probe = Probe {
+            at_ms: 250 * (index + 1),
+            span_ms: 250,
+            query_us: 300,
+            write_us: 2000,
+            ping_us: Some(200),
+            ack_us: 500,
+            ack_total_ms: 250,
+            work: USUAL.combine(USUAL, |amount, _| amount / if index < 80 { 4 } else { 40 }),
+        };
+        if index >= 80 {
+            change(index, &mut probe);
+        }
+        probes.push(probe);
+    }
+    let (max_probe, max_ack) = (Duration::from_millis(50), Duration::from_millis(75));
+    Measurements {
+        probes: &probes,
+        max_probe,
+        max_ack,
+        cores: 4,
+    }
+    .of_primary(USUAL)
+}
+
+#[test]
+fn lasting_slow_acknowledgements_blame_the_replica() {
+    assert!(after(9, |_, probe| probe.ack_us = 100_000).has_slow_replica);
+    assert!(after(10, |index, probe| probe.ack_us = 250_000 * (index % 2)).has_slow_replica);
+}
+
+#[test]
+fn a_stall_a_long_link_an_import_and_a_slow_primary_do_not() {
+    for latency in [
+        after(6, |_, probe| probe.ack_us = 250_000),
+        after(60, |_, probe| probe.ack_us = 45_000),
+        after(60, |_, probe| (probe.ack_us, probe.work.commits) = (250_000, 0)),
+        after(60, |_, probe| {
+            (probe.ack_us, probe.work.binlog_bytes) = (250_000, 10 << 20)
+        }),
+        after(9, |_, probe| (probe.ack_us, probe.query_us) = (250_000, 90_000)),
+        after(9, |index, probe| {
+            (probe.ack_us, probe.ping_us) = (250_000, (index % 12 > 0).then_some(200))
+        }),
+    ] {
+        assert!(!latency.has_slow_replica, "{latency:?}");
+    }
+}
+
+#[test]
+fn a_primary_fails_when_it_gets_less_of_a_resource() {
+    assert_eq!(
+        after(12, |_, probe| probe.query_us = 90_000).speed,
+        Speed::Failing(Bottleneck::Cpu)
+    );
+    assert_eq!(
+        after(12, |_, probe| probe.write_us = 90_000).speed,
+        Speed::Failing(Bottleneck::Disk)
+    );
+    let lossy = after(12, |index, probe| {
+        (probe.ack_us, probe.ping_us) = (200_000, (index % 5 > 0).then_some(200))
+    });
+    assert_eq!(lossy.speed, Speed::Failing(Bottleneck::Network));
+}
+
+#[test]
+fn overload_a_stall_and_a_bad_gateway_are_no_failure() {
+    for latency in [
+        after(60, |_, probe| (probe.query_us, probe.work.cpu_ms) = (900_000, 900)),
+        after(60, |_, probe| {
+            (probe.write_us, probe.work.disk_bytes) = (900_000, 3 << 20)
+        }),
+        after(60, |_, probe| (probe.write_us, probe.work.commits) = (90_000, 100)),
+        after(8, |_, probe| probe.query_us = 250_000),
+        after(60, |_, probe| probe.ping_us = None),
+        after(60, |_, probe| probe.ping_us = Some(150_000)),
+    ] {
+        assert!(!matches!(latency.speed, Speed::Failing(_)), "{latency:?}");
+    }
+}
+
+fn node(speed: Speed, has_handed_over: bool) -> Latency {
+    Latency {
+        speed,
+        has_handed_over,
+        is_ready: true,
+        ..Latency::default()
+    }
+}
+
+#[test]
+fn the_role_moves_only_to_a_faster_node_and_not_back() {
+    let is_faster =
+        |latency, has_served_well| is_faster_successor("n2", &[("n2".to_owned(), latency)].into(), has_served_well);
+    assert!(is_faster(node(Speed::Normal, false), false));
+    assert!(!is_faster(node(Speed::Unsteady, false), true));
+    assert!(!is_faster(node(Speed::Normal, true), false));
+    assert!(is_faster(node(Speed::Normal, true), true));
+}
+
+#[test]
+fn a_replica_is_readmitted_when_it_is_fast_and_later_each_time() {
+    let first = Reaction::after(None, Duration::ZERO, 1);
+    let second = Reaction::after(Some(first), Duration::from_secs(100), 1);
+    let stays = |speed, reaction, seconds| {
+        stays_asynchronous(
+            &node(Speed::Normal, false),
+            &[node(speed, false)],
+            Some(reaction),
+            Duration::from_secs(seconds),
+        )
+    };
+    assert!(stays(Speed::Normal, first, 59) && !stays(Speed::Normal, first, 61));
+    assert!(stays(Speed::Normal, second, 219) && !stays(Speed::Normal, second, 221));
+    assert!(stays(Speed::Slow(Bottleneck::Disk), first, 600));
+}

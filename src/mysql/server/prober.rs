@@ -1,0 +1,238 @@
+//! A thread of the watcher that measures how quickly this node responds. The monitors read its results.
+
+use std::fs::File;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use nix::fcntl::OFlag;
+
+use super::{connect, log_files, owner, watched};
+use crate::error::{Error, Result};
+use crate::mysql::config::Config;
+use crate::mysql::connection::Connection;
+use crate::mysql::decide::latency::{SHORT_INTERVAL_MS, WINDOW_MS};
+use crate::mysql::dialect::probe::{self, AckCounters, Writer};
+use crate::mysql::dialect::sessions;
+use crate::mysql::state::{LogEnd, Probe, Work};
+use crate::sys::deadline::Deadline;
+use crate::sys::process::Process;
+use crate::sys::{clock, files, ping, random, usage};
+
+const INTERVAL_MS: u64 = 1000;
+/// A probe that takes longer, or so much waiting for acknowledgements, shortens the next intervals.
+const NOTABLE_US: u64 = 30_000;
+const NOTABLE_ACK_PERCENT: u64 = 25;
+const SHORT_INTERVALS: usize = 25;
+/// A monitor learns of a stall after this time.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Older results are those of a watcher that cannot log in.
+const MAX_AGE_MS: u64 = 10_000;
+
+struct Prober {
+    config: Config,
+    server: Process,
+    session: Option<Connection>,
+    /// The last session ended with a timeout. Otherwise a login that hangs shows a lock, and no slow server.
+    has_timed_out: bool,
+    binlog_base: PathBuf,
+    /// Unnamed files on the server's disks.
+    scratch_files: Vec<File>,
+    /// The end of the binary log at the last probe.
+    binlog_end: Option<LogEnd>,
+    acks: AckCounters,
+    totals: Option<Work>,
+}
+
+fn results_file(datadir: &Path) -> PathBuf {
+    owner::file(datadir, "probes")
+}
+
+fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}
+
+fn uptime_ms() -> u64 {
+    micros(clock::uptime()) / 1000
+}
+
+/// The recent probes, oldest first.
+pub(crate) fn results(datadir: &Path) -> Vec<Probe> {
+    let json = files::read(&results_file(datadir)).ok().flatten().unwrap_or_default();
+    let probes: Vec<Probe> = serde_json::from_slice(&json).unwrap_or_default();
+    let has_watcher = matches!(watched::watcher(datadir), Ok(Some(_)));
+    if has_watcher && probes.last().is_some_and(|last| last.at_ms + MAX_AGE_MS > uptime_ms()) {
+        probes
+    } else {
+        Vec::new()
+    }
+}
+
+/// Probes in a thread, until this process ends. `on_slow` gets the recent probes after a slow one.
+pub(crate) fn start(config: Config, server: Process, on_slow: impl FnMut(&[Probe]) + Send + 'static) {
+    let _ = files::remove(&results_file(&config.datadir));
+    let prober = Prober {
+        config,
+        server,
+        session: None,
+        has_timed_out: false,
+        binlog_base: PathBuf::new(),
+        scratch_files: Vec::new(),
+        binlog_end: None,
+        acks: AckCounters::default(),
+        totals: None,
+    };
+    std::thread::spawn(move || prober.run(on_slow));
+}
+
+fn is_slow(probe: &Probe) -> bool {
+    probe
+        .ping_us
+        .is_none_or(|ping_us| probe.query_us.max(probe.write_us).max(ping_us) > NOTABLE_US)
+}
+
+fn is_notable(probe: &Probe) -> bool {
+    is_slow(probe) || 100 * probe.ack_total_ms > NOTABLE_ACK_PERCENT * probe.span_ms
+}
+
+fn scratch_file(directory: &Path) -> Option<File> {
+    File::options()
+        .write(true)
+        .mode(0o600)
+        .custom_flags(OFlag::O_TMPFILE.bits())
+        .open(directory)
+        .ok()
+}
+
+impl Prober {
+    fn run(mut self, mut on_slow: impl FnMut(&[Probe])) {
+        let (mut probes, mut stored_at) = (Vec::new(), 0);
+        loop {
+            let is_alert = probes.iter().rev().take(SHORT_INTERVALS).any(is_notable);
+            // A fixed interval could always meet the same phase of a periodic stall.
+            let jitter = random::bytes().map_or(0, |[byte]| u64::from(byte) % 100);
+            let interval = Duration::from_millis(jitter + if is_alert { SHORT_INTERVAL_MS } else { INTERVAL_MS });
+            let began = Instant::now();
+            Deadline::after(interval).pause(interval);
+            let Some(probe) = self.measure(began, interval) else {
+                probes.clear();
+                continue;
+            };
+            probes.retain(|earlier| earlier.at_ms + WINDOW_MS > probe.at_ms);
+            probes.push(probe);
+            if probe.at_ms >= stored_at + INTERVAL_MS / 2 {
+                stored_at = probe.at_ms;
+                let _ = files::replace(
+                    &results_file(&self.config.datadir),
+                    &serde_json::to_vec(&probes).unwrap_or_default(),
+                );
+                if is_slow(&probe) {
+                    on_slow(&probes);
+                }
+            }
+        }
+    }
+
+    /// None if the server refuses the probes, which says nothing about its speed.
+    fn measure(&mut self, began: Instant, interval: Duration) -> Option<Probe> {
+        let mut probe = Probe {
+            query_us: micros(began.elapsed().saturating_sub(interval)),
+            ..Probe::default()
+        };
+        let earlier = self.acks;
+        let mut session = self.session.take().map_or_else(|| self.log_in(), Ok);
+        match &mut session {
+            Ok(open) => match self.ask_server(open, &mut probe) {
+                Ok(()) => (self.session, self.has_timed_out) = (session.ok(), false),
+                Err(error) => self.has_timed_out = matches!(error, Error::Silent { .. }),
+            },
+            Err(Error::Silent { .. }) if self.has_timed_out => probe.query_us += micros(QUERY_TIMEOUT),
+            Err(_) => return None,
+        }
+        probe.ping_us = self.config.connectivity_check.map_or(Some(0), |ip| {
+            Some(micros(ping::round_trip(ip)?.min(ping::round_trip(ip)?)))
+        });
+        (probe.at_ms, probe.span_ms) = (uptime_ms(), micros(began.elapsed()) / 1000);
+        let totals = self.count_work();
+        probe.work = totals.combine(self.totals.replace(totals)?, u64::saturating_sub);
+        // The server counts a wait only when it ends.
+        let (waits, wait_us) = if earlier.is_waiting && self.acks.is_waiting && probe.work.commits == 0 {
+            (1, 1000 * probe.span_ms)
+        } else {
+            (
+                self.acks.waits.saturating_sub(earlier.waits),
+                self.acks.wait_us.saturating_sub(earlier.wait_us),
+            )
+        };
+        (probe.ack_us, probe.ack_total_ms) = (wait_us / waits.max(1), wait_us / 1000);
+        Some(probe)
+    }
+
+    fn log_in(&mut self) -> Result<Connection> {
+        let mut session = connect::local_connection(&self.config, QUERY_TIMEOUT)?;
+        if sessions::exceeds_max_connections(&mut session)? {
+            return Err(Error::State("the agent needs the last connection".to_owned()));
+        }
+        probe::prepare(&mut session)?;
+        self.binlog_base = probe::binlog_base(&mut session)?.into();
+        let binlogs = self.binlog_base.parent().filter(|it| *it != self.config.datadir);
+        self.scratch_files = [self.config.datadir.as_path()]
+            .into_iter()
+            .chain(binlogs)
+            .filter_map(scratch_file)
+            .collect();
+        Ok(session)
+    }
+
+    fn ask_server(&mut self, session: &mut Connection, probe: &mut Probe) -> Result<()> {
+        let began = Instant::now();
+        let is_writable = probe::is_writable(session);
+        probe.query_us += micros(began.elapsed());
+        let (is_writable, began) = (is_writable?, Instant::now());
+        // A primary's server tests the data directory itself. A full disk is the monitor's concern.
+        for file in self.scratch_files.iter().skip(is_writable.into()) {
+            let _ = file.write_all_at(&[1; 512], 0).and_then(|()| file.sync_data());
+        }
+        let written = if is_writable {
+            probe::write(session, Writer::Watcher)
+        } else {
+            Ok(())
+        };
+        // After an error of the server, the time was spent waiting for a lock.
+        if !matches!(written, Err(Error::Sql { .. })) {
+            probe.write_us = micros(began.elapsed());
+            written?;
+        }
+        self.acks.is_waiting = false;
+        if is_writable {
+            match probe::ack_counters(session) {
+                Err(Error::Unexpected { .. }) => {}
+                counters => self.acks = counters?,
+            }
+        }
+        Ok(())
+    }
+
+    fn count_work(&mut self) -> Work {
+        let usage = self.server.usage();
+        Work {
+            commits: self.acks.commits,
+            // Not the system time, which grows when memory is short.
+            cpu_ms: usage.user_ms,
+            disk_bytes: usage.disk_bytes,
+            network_bytes: usage::network_bytes(),
+            binlog_bytes: self.totals.unwrap_or_default().binlog_bytes + self.binlog_growth().unwrap_or_default(),
+        }
+    }
+
+    fn binlog_growth(&mut self) -> Option<u64> {
+        let end = log_files::end(&self.binlog_base).ok()??;
+        let earlier = self.binlog_end.replace(end.clone())?;
+        let rotated = if end.file == earlier.file {
+            0
+        } else {
+            earlier.file.path.metadata().ok()?.len()
+        };
+        (rotated + end.offset).checked_sub(earlier.offset)
+    }
+}

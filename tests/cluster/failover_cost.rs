@@ -1,0 +1,167 @@
+//! Part of `make bench`: failovers under the production workload, with a backlog, a slow node or a cold cache.
+
+use std::time::{Duration, Instant};
+
+use lab::Fault::Kill;
+use lab::family::{Family, both};
+use lab::screen::Screen;
+use lab::writer::Pace;
+use lab::{Lab, Node, Result};
+
+use crate::fixture::Fixture;
+use crate::options::Options;
+use crate::production::{FAILOVER_IS_SAFE, stage};
+use crate::report::Report;
+use crate::scenarios::{self, Scenario};
+use crate::script::Expect::{APrimary, CaughtUp};
+use crate::script::Step::{self, CleanUp, Expect, Hit, Measure, Pause, Resume, Shell, Steps, Write};
+use crate::script::Who::{Primary, Replica};
+
+/// The usual rate of commits is measured for this long, and a recovered one for that long.
+pub(crate) const BASELINE: Duration = Duration::from_secs(12);
+const RECOVERED: Duration = Duration::from_secs(5);
+const LAST_STARTUP: &str = "sed -n 's/.*phase server ready: took //p' /var/log/pacemaker/pacemaker.log | tail -1";
+
+static CRASH: Scenario = stage(
+    "crash",
+    "the primary's server crashes",
+    &[FAILOVER_IS_SAFE, Measure, Hit(Primary, Kill), Expect(APrimary), CleanUp],
+);
+
+static ALTER: Scenario = stage(
+    "crash-after-alter",
+    "the primary's server crashes while the replica rebuilds the largest table",
+    &[
+        // The workload's changes would make an online ALTER fail, and add to the time that the replica needs afterwards.
+        Pause,
+        Shell(
+            Primary,
+            both("$(command -v mariadb || command -v mysql) -e 'ALTER TABLE store.orders FORCE'"),
+        ),
+        Resume,
+        Write(2),
+        Measure,
+        Hit(Primary, Kill),
+        Expect(APrimary),
+        CleanUp,
+        Pause,
+        Expect(CaughtUp(Replica)),
+        Resume,
+    ],
+);
+
+/// Runs a script that is only known at run time. Fails if a guarantee is broken.
+pub(crate) fn play(fixture: &mut Fixture<'_>, name: &'static str, script: Vec<Step>) -> Result<Report> {
+    let report = fixture.run(Box::leak(Box::new(stage(name, "", script.leak()))))?;
+    if report.broken().is_empty() {
+        Ok(report)
+    } else {
+        Err(report.told(fixture.screen))
+    }
+}
+
+impl Report {
+    /// The commits in a period, as a share of those before the fault.
+    pub(crate) fn share(&self, from: Instant, to: Instant) -> f64 {
+        let rate = |from: Instant, to: Instant| {
+            self.commits.iter().filter(|at| (from..to).contains(*at)).count() as f64 / (to - from).as_secs_f64()
+        };
+        rate(from, to) / rate(self.measured.start - BASELINE, self.measured.start)
+    }
+
+    /// From the fault until clients have 80% of their commits again, at once and until the end.
+    pub(crate) fn recovery(&self) -> Option<Duration> {
+        let (start, end) = (self.measured.start, self.measured.end);
+        let mut seconds = (0..)
+            .map(|second| start + Duration::from_secs(second))
+            .take_while(|at| *at + RECOVERED <= end);
+        let found = seconds.find(|at| self.share(*at, *at + Duration::from_secs(2)).min(self.share(*at, end)) >= 0.8);
+        found.map(|at| at - start)
+    }
+}
+
+/// In seconds.
+fn last_startup(lab: &Lab, node: Node) -> Result<f64> {
+    let text = lab.shell(node, LAST_STARTUP)?;
+    let number: f64 = text.split(' ').next().and_then(|it| it.parse().ok()).ok_or(&text)?;
+    Ok(if text.contains("ms") { number / 1000.0 } else { number })
+}
+
+fn default_lines(lab: &Lab) -> Result<Vec<&'static Scenario>> {
+    if lab.shape().nodes > 2 {
+        return Ok(vec![
+            &CRASH,
+            scenarios::named("crash-beside-slow-start")?,
+            scenarios::named("crash-beside-slow-stop")?,
+        ]);
+    }
+    let mut names = vec![
+        "slow-replica",
+        "slow-primary",
+        "switchover-to-cold-replica",
+        "crash-after-keyless-update",
+    ];
+    names.extend((lab.family() == Family::MySql).then_some("crash-with-tail"));
+    names.into_iter().map(scenarios::named).chain([Ok(&ALTER)]).collect()
+}
+
+/// Returns whether every run met its target.
+pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
+    let lines = if options.named.is_empty() {
+        default_lines(lab)?
+    } else {
+        options.named.clone()
+    };
+    let mut fixture = Fixture::in_production(screen, lab, options.workload(lab))?;
+    fixture.pace = Pace::Timing;
+    let (mut has_passed, mut plain_crash) = (true, 0.0);
+    for scenario in lines
+        .into_iter()
+        .flat_map(|it| std::iter::repeat_n(it, options.repeat.into()))
+    {
+        let lead = if scenario.name.starts_with("slow") {
+            BASELINE.as_secs()
+        } else {
+            2
+        };
+        let report = play(&mut fixture, scenario.name, vec![Write(lead), Steps(scenario.script)])?;
+        let (first, last) = (report.reign[0], report.reign[report.reign.len() - 1]);
+        let seconds = |time: Option<Duration>| time.map_or(f64::INFINITY, |time| time.as_secs_f64());
+        let pages = |state| {
+            lab.shell(last, &format!("cat /run/pages-{state}"))
+                .map(|it| it.trim().parse().unwrap_or(f64::NAN))
+        };
+        let (what, value, limit) = match scenario.name {
+            "slow-replica" => ("seconds to 80% of the commits", seconds(report.recovery()), 15.0),
+            "slow-primary" => ("seconds to 80% of the commits", seconds(report.recovery()), 30.0),
+            "switchover-to-cold-replica" => ("pages read", pages("warm")?, pages("cold")? / 10.0),
+            "crash-with-tail" => {
+                let unprotected = report.measured.end - report.measured.start;
+                (
+                    "seconds without protection",
+                    unprotected.as_secs_f64(),
+                    last_startup(lab, first)? + 15.0,
+                )
+            }
+            "crash-beside-slow-start" | "crash-beside-slow-stop" => {
+                ("seconds without writes", seconds(report.gap), plain_crash + 5.0)
+            }
+            _ => (
+                "seconds without writes",
+                seconds(report.gap),
+                last_startup(lab, first)? + 10.0,
+            ),
+        };
+        if scenario.name == CRASH.name {
+            plain_crash = value;
+        }
+        let verdict = if value <= limit { "ok" } else { "MISSED" };
+        screen.say(&format!(
+            "{} ({}): {value:.1} {what}, at most {limit:.1}: {verdict}",
+            scenario.name,
+            report.reign()
+        ));
+        has_passed &= value <= limit;
+    }
+    Ok(has_passed)
+}

@@ -1,0 +1,67 @@
+//! A new primary has the former one's hot pages in its buffer pool.
+
+use lab::family::both;
+
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_9, Scenario, release, test};
+use crate::script::Expect::{CaughtUp, PrimaryOn};
+use crate::script::Step::{self, Expect, Measure, Pause, Resume, Shell, Sql, Steps, Write};
+use crate::script::Who::{Primary, Replica, Successor};
+
+macro_rules! call {
+    ($who:expr, $commands:literal) => {
+        Shell($who, both(concat!(include_str!("warmup.sh"), $commands)))
+    };
+}
+
+/// The clients pause while pages are counted, because the counter includes theirs.
+const COLD_REPLICA: Step = Steps(&[
+    Pause,
+    call!(Primary, "create_orders"),
+    Expect(CaughtUp(Replica)),
+    call!(Replica, "measure_cold"),
+    Resume,
+    // InnoDB keeps a page if it is used again after a second.
+    call!(Primary, "for round in 1 2 3; do hot_query; sleep 1; done"),
+]);
+const IS_WARM: Step = Steps(&[
+    Step::CleanUp,
+    Pause,
+    call!(Replica, "require_warm"),
+    Resume,
+    Sql(Successor, both("DROP TABLE app.orders")),
+]);
+
+pub(super) const SCENARIOS: &[Scenario] = &[
+    Scenario {
+        name: "switchover-to-cold-replica",
+        story: "a switchover first warms up a replica that has just restarted",
+        runs: &[
+            test(MARIADB, 2),
+            release(MYSQL_9, 2),
+            release(MYSQL_8_0, 2),
+            release(DEBIAN_12, 2),
+        ],
+        bound: 3,
+        script: &[
+            COLD_REPLICA,
+            Measure,
+            call!(Replica, "switch_over"),
+            Expect(PrimaryOn(Replica)),
+            IS_WARM,
+        ],
+    },
+    Scenario {
+        name: "replica-warms-itself",
+        story: "a restarted replica loads the primary's hot pages without a command",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            COLD_REPLICA,
+            Shell(Primary, both("systemctl restart baton-maintenance")),
+            Measure,
+            call!(Primary, "for round in $(seq 22); do hot_query; sleep 5; done"),
+            Write(50),
+            IS_WARM,
+        ],
+    },
+];
