@@ -18,7 +18,7 @@ MANUAL  := mdbook=$$(tests/setup mdbook) && PATH=$$mdbook:$$PATH packaging/manua
 RUST_NOTICES = $(wildcard $(shell rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html)
 
 .DEFAULT_GOAL := help
-.PHONY: help build check lint reference manual audit msrv test test-cluster demo bench bench-backup bench-production bench-availability soak install stage packages release release-check test-machines clean $(BINARY)
+.PHONY: help build check lint reference manual audit msrv test test-cluster demo bench bench-backup bench-failover bench-production bench-availability soak install stage packages release release-check test-machines clean $(BINARY)
 
 help: ## show this help
 	@sed -nE 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -80,7 +80,7 @@ TIMED := test(cost) | test(/^(fence::power|sys::(command|http|resolve)|cloud::te
 	| binary(=contract) | binary(=fence) | binary(=netns) | binary(=server) \
 	| (binary(=replication) & test(/^(received|failover|decisions::connecting)::/)) | test(a_server_is_added_and_another_one_leaves)
 
-bench bench-availability bench-backup bench-production soak: export BATON_BINARY = $(abspath $(BINARY))
+bench bench-availability bench-backup bench-failover bench-production soak: export BATON_BINARY = $(abspath $(BINARY))
 bench: ## measure throughput against other setups, client downtime for each fault, and the agents' overhead
 	tests/setup bench
 	$(MAKE) --no-print-directory packages
@@ -92,6 +92,7 @@ bench: ## measure throughput against other setups, client downtime for each faul
 	failed=0; $(MAKE) --no-print-directory bench-availability || failed=1; \
 	$(MAKE) --no-print-directory bench-production || failed=1; \
 	$(MAKE) --no-print-directory bench-backup || failed=1; \
+	$(MAKE) --no-print-directory bench-failover || failed=1; \
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour LAB_SIZE=2 cargo test --quiet --bench failover || failed=1; done; \
 	tests/bench/run && exit $$failed
 
@@ -116,6 +117,16 @@ bench-backup: ## the part of `make bench` that backs up and restores MEGABYTES=2
 	failed=0; for flavour in $(FLAVOURS); do LAB_FLAVOUR=$$flavour LAB_SIZE=2 TIMEOUT_FACTOR=$(or $(TIMEOUT_FACTOR),10) \
 	cargo test --quiet --test cluster -- backup-cost --megabytes $(or $(MEGABYTES),2000) --seed $(or $(SEED),1) || failed=1; done; \
 	exit $$failed
+
+CLUSTER = TIMEOUT_FACTOR=$(or $(TIMEOUT_FACTOR),10) cargo test --quiet --test cluster --
+
+bench-failover: ## the part of `make bench` that fails over with a backlog, a slow node or a cold cache, at MEGABYTES="200 2000"
+	tests/setup demo
+	$(BUILD)
+	failed=0; for flavour in $(FLAVOURS); do for megabytes in $(or $(MEGABYTES),200 2000); do for size in 2 3; do \
+	LAB_FLAVOUR=$$flavour LAB_SIZE=$$size $(CLUSTER) failover-cost --repeat 1 --megabytes $$megabytes --seed 1 || failed=1; done; done; \
+	LAB_FLAVOUR=$$flavour LAB_SIZE=2 $(CLUSTER) sweep || failed=1; done; \
+	LAB_FLAVOUR=sid LAB_SIZE=2 $(CLUSTER) failover-cost crash-with-tail --repeat 50 && exit $$failed
 
 soak: ## inject FAULTS=25 random faults and as many admin commands, on 2 and 3 nodes of each server; keeps the lab if a guarantee is violated
 	tests/setup demo

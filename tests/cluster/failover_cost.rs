@@ -14,7 +14,7 @@ use crate::production::{FAILOVER_IS_SAFE, stage};
 use crate::report::Report;
 use crate::scenarios::{self, Scenario};
 use crate::script::Expect::{APrimary, CaughtUp};
-use crate::script::Step::{self, CleanUp, Expect, Hit, Measure, Pause, Resume, Shell, Steps, Write};
+use crate::script::Step::{self, CleanUp, Expect, Hit, Measure, Pause, Resume, Shell, Write};
 use crate::script::Who::{Primary, Replica};
 
 /// The usual rate of commits is measured for this long, and a recovered one for that long.
@@ -105,6 +105,21 @@ fn default_lines(lab: &Lab) -> Result<Vec<&'static Scenario>> {
     names.into_iter().map(scenarios::named).chain([Ok(&ALTER)]).collect()
 }
 
+/// A rate of commits needs more time before and after the fault than a test does.
+fn with_time_to_count(scenario: &Scenario) -> Vec<Step> {
+    let mut script = scenario.script.to_vec();
+    if let Some(end) = script
+        .iter()
+        .position(|step| matches!(step, CleanUp))
+        .filter(|_| scenario.name.starts_with("slow"))
+    {
+        script.insert(end, Write(2 * BASELINE.as_secs()));
+        script.insert(0, Write(BASELINE.as_secs()));
+    }
+    script.insert(0, Write(2));
+    script
+}
+
 /// Returns whether every run met its target.
 pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool> {
     let lines = if options.named.is_empty() {
@@ -119,12 +134,7 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool>
         .into_iter()
         .flat_map(|it| std::iter::repeat_n(it, options.repeat.into()))
     {
-        let lead = if scenario.name.starts_with("slow") {
-            BASELINE.as_secs()
-        } else {
-            2
-        };
-        let report = play(&mut fixture, scenario.name, vec![Write(lead), Steps(scenario.script)])?;
+        let report = play(&mut fixture, scenario.name, with_time_to_count(scenario))?;
         let (first, last) = (report.reign[0], report.reign[report.reign.len() - 1]);
         let seconds = |time: Option<Duration>| time.map_or(f64::INFINITY, |time| time.as_secs_f64());
         let pages = |state| {

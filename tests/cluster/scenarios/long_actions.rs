@@ -16,10 +16,9 @@ const HOLD_APPLIER: Step = Steps(&[
     Sql(
         Primary,
         both(
-            "CREATE TABLE app.gate (id INT PRIMARY KEY); CREATE FUNCTION app.wait_at_gate() RETURNS INT DETERMINISTIC BEGIN \
-             WHILE IS_USED_LOCK('gate') DO DO SLEEP(0.2); END WHILE; RETURN 1; END; \
-             SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; SET binlog_format = STATEMENT; \
-             INSERT INTO app.gate VALUES (app.wait_at_gate())",
+            "CREATE TABLE app.gate (id INT PRIMARY KEY); SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; \
+             SET binlog_format = STATEMENT; INSERT INTO app.gate WITH RECURSIVE up (n) AS (SELECT 0 UNION ALL SELECT n + 1 \
+             FROM up WHERE n < 900) SELECT SUM(SLEEP(IF(IS_USED_LOCK('gate'), 0.3, 0))) FROM up",
         ),
     ),
     Expect(Answers(
@@ -28,7 +27,7 @@ const HOLD_APPLIER: Step = Steps(&[
         "1",
     )),
 ]);
-const DROP_GATE: Step = Sql(Successor, both("DROP TABLE app.gate; DROP FUNCTION app.wait_at_gate"));
+const DROP_GATE: Step = Sql(Successor, both("DROP TABLE app.gate"));
 const KEYLESS_TABLE: Words = both(
     "CREATE TABLE app.keyless (k INT, line TEXT); INSERT INTO app.keyless WITH RECURSIVE up (n) AS (SELECT 0 UNION ALL \
      SELECT n + 1 FROM up WHERE n < 199) SELECT 200 * a.n + b.n, REPEAT('x', 500) FROM up a, up b; ANALYZE TABLE app.keyless",
