@@ -22,6 +22,7 @@ const fn rule(words: &'static [&'static str], phase: &'static str, says: &'stati
 pub(crate) const WITHDRAWN: &str = "score withdrawn by ";
 pub(crate) const ASKED: &str = "switchover requested by ";
 pub(crate) const CUT_OFF: &str = "failed connectivity check reported by ";
+/// Its text is the epoch that a slow primary gave up. Pacemaker logs it again whenever a node joins.
 pub(crate) const SLOW: &str = "too slow";
 pub(crate) const LOST: &str = "a node is lost";
 /// Its text is the seconds for which a primary's monitors waited for the server or the network before they gave up.
@@ -67,7 +68,7 @@ const RULES: &[Rule] = &[
     rule(&["Setting baton-{db}-waited[{node}", "-> "], TIMED_OUT, ""),
     rule(&["Setting master-{db}[{node}", "-> 900000 | from "], "noticed", ASKED),
     rule(&["Setting master-{db}[{node}", "-> 30000 | from "], "noticed", CUT_OFF),
-    rule(&["Setting baton-{db}-slow[{node}", " | from "], SLOW, ""),
+    rule(&["Setting baton-{db}-slow[{node}", "-> "], SLOW, ""),
     rule(&["Setting master-{db}[{node}", "-> 100000 | from "], "serving", SERVING),
     rule(
         &["pacemaker-controld", "Node {node}", "state is now lost"],

@@ -99,7 +99,11 @@ impl Promotion {
         }
         match (former, promotion.first_phase()) {
             (Some(former), Some(Phase::CutOff)) => promotion.cause = format!("{former} was cut off from its clients"),
-            (Some(former), _) if marks.iter().any(|mark| mark.phase == SLOW) => {
+            (Some(former), _)
+                if marks
+                    .iter()
+                    .any(|mark| mark.phase == SLOW && mark.what.parse() == Ok(parent)) =>
+            {
                 promotion.cause = format!("{former} was slow")
             }
             (Some(former), Some(Phase::ServerFailed)) if former == epoch.node => {

@@ -27,6 +27,7 @@ pub(crate) mod verify;
 pub(crate) use agent::host::{directory as state_directory, report_attribute};
 pub(crate) use config::{MAX_ACK_LATENCY, MAX_PROBE_LATENCY, SELF_HEAL, heals_itself};
 pub(crate) use decide::score;
+pub(crate) use decide::slowness::LONGEST_PAUSE;
 
 use std::path::Path;
 use std::process::ExitCode;

@@ -13,6 +13,7 @@ use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::problems::Problem;
 use crate::health::summary::summarize;
+use crate::mysql::LONGEST_PAUSE;
 use crate::mysql::admin::options;
 use crate::mysql::admin::overview::Condition;
 use crate::output::{self, confirm};
@@ -30,6 +31,9 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, yes: bool) -> Resu
     if context.is_paused(node) {
         // An automatic rebuild would end its own standby.
         context.put_in_standby(node, Standby::UntilEnded)?;
+        if context.require_service(node).is_ok() {
+            await_shutdown(context, node)?;
+        }
         output::say(&format!("{node} is already in standby."));
         return Ok(Health::Fine);
     }
@@ -109,6 +113,10 @@ pub(crate) fn pause_now(context: &mut ClusterContext, node: &str) -> Result<()> 
 pub(super) fn pause_as(context: &mut ClusterContext, node: &str, standby: Standby) -> Result<()> {
     context.require_service(node)?;
     context.put_in_standby(node, standby)?;
+    await_shutdown(context, node)
+}
+
+fn await_shutdown(context: &mut ClusterContext, node: &str) -> Result<()> {
     context.wait_until(&format!("shutdown of the server on {node}"), STOP, |context| {
         Ok((!context.runs_on(&context.resource.id, node)).then_some(()))
     })?;
@@ -175,7 +183,18 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
 fn await_service(context: &mut ClusterContext, node: &str) -> Result<Option<Condition>> {
     let is_dual = context.topology() == Topology::DualPrimary;
     let (mut lag, mut first_problem) = (None, None);
-    let outcome = context.wait_until(&format!("semi-sync replication on {node}"), START, |context| {
+    let mut limit = START;
+    if context.overview().is_ok_and(|overview| {
+        overview
+            .members
+            .iter()
+            .flat_map(|it| &it.latency)
+            .any(|it| it.excludes_replicas)
+    }) {
+        output::say("A replica was slow recently: waiting until the primary resumes semi-sync replication...");
+        limit += LONGEST_PAUSE;
+    }
+    let outcome = context.wait_until(&format!("semi-sync replication on {node}"), limit, |context| {
         let overview = context.overview()?;
         if context.is_primary(node) || !is_dual && overview.takes_part(node) {
             return Ok(Some(None));

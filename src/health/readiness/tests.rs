@@ -25,7 +25,8 @@ const HEALTHY: &str = r#"<cib><configuration><crm_config><cluster_property_set i
 <nvpair name="clone-max" value="3"/>
 <nvpair name="notify" value="true"/>
 </meta_attributes><primitive id="db" class="ocf" provider="baton" type="mysql">
-<instance_attributes><nvpair name="self_heal" value="true"/></instance_attributes><operations>
+<instance_attributes><nvpair name="self_heal" value="true"/><nvpair name="max_ack_latency" value="75ms"/>
+<nvpair name="max_probe_latency" value="50ms"/></instance_attributes><operations>
 <op name="start" timeout="300s" interval="0s" id="db-start-0s"/>
 <op name="stop" timeout="120s" interval="0s" id="db-stop-0s"/>
 <op name="promote" timeout="180s" interval="0s" on-fail="demote" id="db-promote-0s"/>

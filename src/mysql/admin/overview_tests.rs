@@ -8,6 +8,7 @@ use crate::mysql::admin::gather::silent;
 use crate::mysql::config;
 use crate::mysql::decide::tests::{epoch, gtids, server};
 use crate::mysql::state::{Acker, Request};
+use crate::mysql::state::{Thread, ThreadError};
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Fault {

@@ -12,8 +12,8 @@ const LOAD_WINDOW_MS: u64 = 8_000;
 pub(crate) const SHORT_INTERVAL_MS: u64 = 200;
 /// One stall of 5 s, with the probes around it, does not count.
 const SINGLE_STALL_MS: u64 = 7_000;
-/// What a lost ping counts for. TCP pauses after a loss, and carries far more packets than the probes.
-const LOST_PING_MS: u64 = 1_000;
+/// The time with a lost ping counts double. TCP pauses after a loss, and carries far more packets than the probes.
+const LOST_PING_WEIGHT: u64 = 2;
 /// Shares of the time with slow probes.
 const SLOW_PERCENT: u64 = 35;
 const NORMAL_PERCENT: u64 = 20;
@@ -69,7 +69,7 @@ impl Measurements<'_> {
             (Bottleneck::Network, Some(micros)) => micros,
             // An address that no longer answers at all is left to the connectivity check.
             (Bottleneck::Network, None) if self.last(LOAD_WINDOW_MS).iter().all(|it| it.ping_us.is_none()) => 0,
-            (Bottleneck::Network, None) => return LOST_PING_MS,
+            (Bottleneck::Network, None) => return LOST_PING_WEIGHT * probe.span_ms,
         };
         if exceeds(micros, self.max_probe) {
             probe.span_ms.min(micros / 1000 + 2 * SHORT_INTERVAL_MS)

@@ -10,6 +10,7 @@ use crate::mysql::state::{Bottleneck, Latency, Speed};
 /// The pause after a reaction doubles with each repetition, this often.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
 const DOUBLINGS: u32 = 3;
+pub(crate) const LONGEST_PAUSE: Duration = FIRST_PAUSE.saturating_mul(1 << DOUBLINGS);
 /// After this time, a reaction is no longer a reason for anything.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(30 * 60);
 

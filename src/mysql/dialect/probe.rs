@@ -1,4 +1,4 @@
-//! The table `baton.probe`: rows that a primary writes to test its disk. It is not replicated, so every server has its own.
+//! The table `baton.probe`: one row that a primary writes to test its disk. It is not replicated, so every server has its own.
 //! The statements are the same for all server families.
 
 use super::status::Named;
@@ -7,6 +7,7 @@ use crate::mysql::connection::Connection;
 
 /// Waits for no lock: that would say nothing about the disk.
 const APART: &str = "SET SESSION sql_log_bin=0, lock_wait_timeout=1, innodb_lock_wait_timeout=1";
+const WRITE: &str = "REPLACE INTO baton.probe (one, written_at) VALUES (1, UTC_TIMESTAMP(6))";
 const CREATE: [&str; 2] = [
     "CREATE DATABASE IF NOT EXISTS baton",
     "CREATE TABLE IF NOT EXISTS baton.probe (one TINYINT PRIMARY KEY, written_at DATETIME(6) NOT NULL) ENGINE=InnoDB \
@@ -32,23 +33,12 @@ pub(crate) fn prepare(connection: &mut Connection) -> Result<()> {
     connection.run(APART)
 }
 
-/// Each has a row of its own, so that neither waits for the other.
-#[derive(Clone, Copy)]
-pub(crate) enum Writer {
-    Monitor = 1,
-    Watcher = 2,
-}
-
 /// Writes the row in a prepared session. Waits at most a second for locks.
-pub(crate) fn write(connection: &mut Connection, writer: Writer) -> Result<()> {
-    let write = format!(
-        "REPLACE INTO baton.probe (one, written_at) VALUES ({}, UTC_TIMESTAMP(6))",
-        writer as u8
-    );
-    match connection.run(write.as_str()) {
+pub(crate) fn write(connection: &mut Connection) -> Result<()> {
+    match connection.run(WRITE) {
         Err(Error::Sql { code, .. }) if NOT_THERE.contains(&code) => {
             CREATE.iter().try_for_each(|statement| connection.run(*statement))?;
-            connection.run(write.as_str())
+            connection.run(WRITE)
         }
         other => other,
     }
@@ -59,6 +49,10 @@ pub(crate) fn is_writable(connection: &mut Connection) -> Result<bool> {
         connection.row("SELECT @@read_only AS value")?.text(&["value"])?,
         "0" | "OFF"
     ))
+}
+
+pub(crate) fn has_thread_pool(connection: &mut Connection) -> Result<bool> {
+    Ok(connection.row("SELECT @@thread_handling AS value")?.text(&["value"])? != "one-thread-per-connection")
 }
 
 /// The semi-sync counters of a primary.

@@ -68,7 +68,7 @@ fn directories<'a>(config: &'a Config, binlog_base: &'a str) -> impl Iterator<It
 /// When the agent cannot connect because of its own configuration.
 pub(crate) fn probe(config: &Config, limit: Duration) -> Result<Disk> {
     let written = reserve::log_in(config, limit, dialect::probe::prepare).and_then(|session| match session {
-        Session::New(mut connection) => dialect::probe::write(&mut connection, dialect::probe::Writer::Monitor),
+        Session::New(mut connection) => dialect::probe::write(&mut connection),
         // No test is possible, but the commit that waits has been synced to the disk.
         Session::Reserve(_) => Ok(()),
     });

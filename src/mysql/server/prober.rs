@@ -12,7 +12,7 @@ use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::connection::Connection;
 use crate::mysql::decide::latency::{SHORT_INTERVAL_MS, WINDOW_MS};
-use crate::mysql::dialect::probe::{self, AckCounters, Writer};
+use crate::mysql::dialect::probe::{self, AckCounters};
 use crate::mysql::dialect::sessions;
 use crate::mysql::state::{LogEnd, Probe, Work};
 use crate::sys::deadline::Deadline;
@@ -35,6 +35,10 @@ struct Prober {
     session: Option<Connection>,
     /// The last session ended with a timeout. Otherwise a login that hangs shows a lock, and no slow server.
     has_timed_out: bool,
+    /// A thread pool queues the probe behind clients' queries, so its time says nothing about the machine.
+    has_thread_pool: bool,
+    ping_us: Option<u64>,
+    pinged_at_ms: u64,
     binlog_base: PathBuf,
     /// Unnamed files on the server's disks.
     scratch_files: Vec<File>,
@@ -76,6 +80,9 @@ pub(crate) fn start(config: Config, server: Process, on_slow: impl FnMut(&[Probe
         server,
         session: None,
         has_timed_out: false,
+        has_thread_pool: false,
+        ping_us: Some(0),
+        pinged_at_ms: 0,
         binlog_base: PathBuf::new(),
         scratch_files: Vec::new(),
         binlog_end: None,
@@ -146,12 +153,12 @@ impl Prober {
                 Ok(()) => (self.session, self.has_timed_out) = (session.ok(), false),
                 Err(error) => self.has_timed_out = matches!(error, Error::Silent { .. }),
             },
-            Err(Error::Silent { .. }) if self.has_timed_out => probe.query_us += micros(QUERY_TIMEOUT),
+            Err(Error::Silent { .. }) if self.has_timed_out && !self.has_thread_pool => {
+                probe.query_us += micros(QUERY_TIMEOUT)
+            }
             Err(_) => return None,
         }
-        probe.ping_us = self.config.connectivity_check.map_or(Some(0), |ip| {
-            Some(micros(ping::round_trip(ip)?.min(ping::round_trip(ip)?)))
-        });
+        probe.ping_us = self.ping();
         (probe.at_ms, probe.span_ms) = (uptime_ms(), micros(began.elapsed()) / 1000);
         let totals = self.count_work();
         probe.work = totals.combine(self.totals.replace(totals)?, u64::saturating_sub);
@@ -168,12 +175,23 @@ impl Prober {
         Some(probe)
     }
 
+    /// Repeats the last result between the usual intervals: a gateway that limits the rate of pings would drop additional ones.
+    fn ping(&mut self) -> Option<u64> {
+        if let Some(ip) = self.config.connectivity_check
+            && uptime_ms() >= self.pinged_at_ms + INTERVAL_MS
+        {
+            self.pinged_at_ms = uptime_ms();
+            self.ping_us = ping::round_trip(ip).and_then(|first| Some(micros(first.min(ping::round_trip(ip)?))));
+        }
+        self.ping_us
+    }
+
     fn log_in(&mut self) -> Result<Connection> {
         let mut session = connect::local_connection(&self.config, QUERY_TIMEOUT)?;
         if sessions::exceeds_max_connections(&mut session)? {
             return Err(Error::State("the agent needs the last connection".to_owned()));
         }
-        probe::prepare(&mut session)?;
+        self.has_thread_pool = probe::has_thread_pool(&mut session)?;
         self.binlog_base = probe::binlog_base(&mut session)?.into();
         let binlogs = self.binlog_base.parent().filter(|it| *it != self.config.datadir);
         self.scratch_files = [self.config.datadir.as_path()]
@@ -187,22 +205,15 @@ impl Prober {
     fn ask_server(&mut self, session: &mut Connection, probe: &mut Probe) -> Result<()> {
         let began = Instant::now();
         let is_writable = probe::is_writable(session);
-        probe.query_us += micros(began.elapsed());
+        if !self.has_thread_pool {
+            probe.query_us += micros(began.elapsed());
+        }
         let (is_writable, began) = (is_writable?, Instant::now());
-        // A primary's server tests the data directory itself. A full disk is the monitor's concern.
-        for file in self.scratch_files.iter().skip(is_writable.into()) {
+        // A write through the server would also wait for its clients' locks. A full disk is the monitor's concern.
+        for file in &self.scratch_files {
             let _ = file.write_all_at(&[1; 512], 0).and_then(|()| file.sync_data());
         }
-        let written = if is_writable {
-            probe::write(session, Writer::Watcher)
-        } else {
-            Ok(())
-        };
-        // After an error of the server, the time was spent waiting for a lock.
-        if !matches!(written, Err(Error::Sql { .. })) {
-            probe.write_us = micros(began.elapsed());
-            written?;
-        }
+        probe.write_us = micros(began.elapsed());
         self.acks.is_waiting = false;
         if is_writable {
             match probe::ack_counters(session) {

@@ -35,12 +35,15 @@ const CATCH_UP: Duration = Duration::from_secs(3600);
 const END: Duration = Duration::from_secs(200);
 /// How long the new primary may take to add its promotion to the history.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(15);
+/// An older plan is checked again.
+const PLAN_LIFETIME: Duration = Duration::from_secs(3);
 const FOLLOW: Duration = Duration::from_secs(30);
 const STEP: Duration = Duration::from_millis(50);
 
 pub(crate) struct Plan {
     pub(crate) from: String,
     pub(crate) to: String,
+    old: OldPrimary,
     remarks: Vec<String>,
     /// The nodes that replicate now, and the old primary.
     followers: Vec<String>,
@@ -134,6 +137,7 @@ pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>, old: OldPrima
             .iter()
             .filter(|it| it.node != to && (it.node == from || it.replicates()));
         return Ok(Answer::Yes(Plan {
+            old,
             remarks: remarks(&summary, &overview, &to),
             followers: followers.map(|member| member.node.clone()).collect(),
             from,
@@ -167,7 +171,18 @@ fn lag(overview: &Overview, node: &str) -> Option<u64> {
 }
 
 pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Health> {
-    warmup::run(context, &plan.from, &plan.to);
+    let planned = Instant::now();
+    // Applying a backlog would evict the loaded pages.
+    if catch_up(context, plan)? {
+        warmup::run(context, &plan.from, &plan.to);
+    }
+    if planned.elapsed() > PLAN_LIFETIME {
+        context.settle()?;
+        if let Answer::No(reason) = self::plan(context, Some(&plan.to), plan.old)? {
+            output::say_wrapped("", &reason);
+            return Ok(Health::Degraded);
+        }
+    }
     move_primary(context, plan)
 }
 

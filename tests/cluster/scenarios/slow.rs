@@ -78,7 +78,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     Scenario {
         name: "slowness-that-moves-nothing",
-        story: "clients overload the primary; all nodes are slow; each is slow while the reactions are off",
+        story: "clients overload the primary, then lock it; all nodes are slow; each is slow while the reactions are off",
         runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 8,
         script: &[
@@ -89,6 +89,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 both(
                     "end=$(($(date +%s) + 30)); for client in $(seq 60); do yes \"DO BENCHMARK(20000, SHA2(RAND(), 512));\" | \
                      timeout $((end - $(date +%s))) $(command -v mariadb || command -v mysql) >/dev/null 2>&1 & done",
+                ),
+            ),
+            NOTHING_MOVES,
+            Shell(
+                Primary,
+                both(
+                    "yes 'FLUSH TABLES WITH READ LOCK; DO SLEEP(0.6); UNLOCK TABLES; DO SLEEP(0.05);' 2>/dev/null | \
+                     timeout 25 $(command -v mariadb || command -v mysql) >/dev/null 2>&1 &",
                 ),
             ),
             NOTHING_MOVES,

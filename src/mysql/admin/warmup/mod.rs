@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::configuration::Resource;
 use crate::error::Result;
 use crate::mysql::config::{self, Config};
+use crate::mysql::connection::Connection;
 use crate::mysql::server::connect;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::{Lock, RUN_DIRECTORY};
@@ -69,12 +70,16 @@ impl Warmup {
             bytes: 0,
             missing_bytes: missing.len() as u64 * pool.page_size,
         };
+        let before = bytes_read(&mut pool.session)?;
         for batch in missing.chunks(BATCH) {
             if deadline.expired() || !pool.unthrottled(batch.len() as u64 + 1, |pool| pool.load(batch))? {
                 break;
             }
-            loaded.bytes += batch.len() as u64 * pool.page_size;
         }
+        // InnoDB skips some pages without an error, such as the encrypted ones on MariaDB.
+        loaded.bytes = bytes_read(&mut pool.session)?
+            .saturating_sub(before)
+            .min(loaded.missing_bytes);
         Ok(loaded)
     }
 
@@ -107,9 +112,16 @@ impl Warmup {
 
     /// How much the server of `node` has read into its buffer pool since it started.
     pub(crate) fn bytes_read(&self, node: &str) -> Result<u64> {
-        let mut server = connect::remote_connection(&self.config, node, self.config.hang_timeout)?;
-        server
-            .row("SHOW GLOBAL STATUS LIKE 'Innodb_data_read'")?
-            .number(&["Value"])
+        bytes_read(&mut connect::remote_connection(
+            &self.config,
+            node,
+            self.config.hang_timeout,
+        )?)
     }
+}
+
+fn bytes_read(server: &mut Connection) -> Result<u64> {
+    server
+        .row("SHOW GLOBAL STATUS LIKE 'Innodb_data_read'")?
+        .number(&["Value"])
 }

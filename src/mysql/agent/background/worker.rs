@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-use super::job::{Failure, Order, Stage, Task};
+use super::job::{Failure, Job, Order, Stage, Task};
 use crate::cluster::Cluster;
 use crate::cluster::store::encode;
 use crate::code::Code;
@@ -96,9 +96,14 @@ impl Worker {
             Err(_) if self.has_killed_server.load(Ordering::Relaxed) => Stage::Failed(Failure::of(&self.stall())),
             Err(error) => Stage::Failed(Failure::of(&error)),
         };
-        stage
-            .report(&self.context.instance)
-            .and(cluster.reset_private(&attribute))
+        let reported = stage.report(&self.context.instance);
+        // Commands wait until the attribute is gone, so it must last until a queued worker has finished too.
+        let next =
+            Job::running(&self.context.instance).filter(|job| job.worker.pid != std::process::id().cast_signed());
+        reported.and(match next {
+            Some(job) => cluster.set_private(&attribute, &encode(&job.task.condition())?),
+            None => cluster.reset_private(&attribute),
+        })
     }
 
     fn is_queued(&self) -> bool {

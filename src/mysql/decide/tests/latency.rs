@@ -59,7 +59,7 @@ fn a_stall_a_long_link_an_import_and_a_slow_primary_do_not() {
         }),
         after(9, |_, probe| (probe.ack_us, probe.query_us) = (250_000, 90_000)),
         after(9, |index, probe| {
-            (probe.ack_us, probe.ping_us) = (250_000, (index % 12 > 0).then_some(200))
+            (probe.ack_us, probe.ping_us) = (250_000, (index / 4 % 8 > 0).then_some(200))
         }),
     ] {
         assert!(!latency.has_slow_replica, "{latency:?}");
@@ -77,7 +77,7 @@ fn a_primary_fails_when_it_gets_less_of_a_resource() {
         Speed::Failing(Bottleneck::Disk)
     );
     let lossy = after(12, |index, probe| {
-        (probe.ack_us, probe.ping_us) = (200_000, (index % 5 > 0).then_some(200))
+        (probe.ack_us, probe.ping_us) = (200_000, (index / 4 % 3 > 0).then_some(200))
     });
     assert_eq!(lossy.speed, Speed::Failing(Bottleneck::Network));
 }
