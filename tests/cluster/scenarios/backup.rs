@@ -1,7 +1,7 @@
 //! `baton backup` and `baton restore`. backup.sh has the commands.
 
 use lab::Fault::Kill;
-use lab::family::both;
+use lab::family::{Family, both};
 
 use super::healing::{CRASH_AND_REJOIN, LAST_REPAIR};
 use super::{
@@ -43,11 +43,15 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             CRASH_AND_REJOIN[0],
             CRASH_AND_REJOIN[1],
             Resume,
-            Expect(Prints(
-                Successor,
-                LAST_REPAIR,
-                &[both("{primary} rebuilt"), both("no client saw committed")],
-            )),
+            // MySQL rolls the schema change back.
+            Step::In(
+                Family::MariaDb,
+                &[Expect(Prints(
+                    Successor,
+                    LAST_REPAIR,
+                    &[both("{primary} rebuilt"), both("no client saw committed")],
+                ))],
+            ),
             // The service has started servers for the rebuild.
             Shell(Primary, both("pgrep --runstates Z --older 3 --euid mysql; test $? = 1")),
             Shell(

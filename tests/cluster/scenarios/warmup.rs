@@ -44,6 +44,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         bound: 3,
         script: &[
             COLD_REPLICA,
+            call!(Primary, "exec >/dev/null 2>&1; query_until_demoted &"),
             Measure,
             call!(Replica, "switch_over"),
             Expect(PrimaryOn(Replica)),

@@ -23,6 +23,13 @@ hot_query() {
         awk '{ pages = $2 - pages } END { print pages }'
 }
 
+query_until_demoted() {
+    while sql 'SELECT @@read_only' | grep -Eqx '0|OFF'; do
+        hot_query
+        sleep 1
+    done
+}
+
 restart_cold() {
     baton standby "$(hostname)" --yes
     rm /var/lib/mysql/ib_buffer_pool
