@@ -25,7 +25,7 @@ const FORGET: lab::family::Words =
     both("flock /run/baton/db.actions.lock rm --force /run/baton/db.latency /run/baton/db.handover");
 const IS_SEMI_SYNC: Step = Shell(
     Primary,
-    both("crm_attribute --name baton-db-epoch --query | grep '\"required\":1'"),
+    both("crm_attribute --name baton-db-epoch --query --quiet | grep '\"required\":1'"),
 );
 const NOTHING_MOVES: Step = Steps(&[Expect(NoFailover(25)), IS_SEMI_SYNC, NO_NEW_INCIDENT]);
 
@@ -87,16 +87,17 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(
                 Primary,
                 both(
-                    "end=$(($(date +%s) + 30)); for client in $(seq 60); do yes \"DO BENCHMARK(20000, SHA2(RAND(), 512));\" | \
-                     timeout $((end - $(date +%s))) $(command -v mariadb || command -v mysql) >/dev/null 2>&1 & done",
+                    "exec >/dev/null 2>&1; end=$(($(date +%s) + 30)); for client in $(seq 60); do \
+                     yes \"DO BENCHMARK(20000, SHA2(RAND(), 512));\" | \
+                     timeout $((end - $(date +%s))) $(command -v mariadb || command -v mysql) & done",
                 ),
             ),
             NOTHING_MOVES,
             Shell(
                 Primary,
                 both(
-                    "yes 'FLUSH TABLES WITH READ LOCK; DO SLEEP(0.6); UNLOCK TABLES; DO SLEEP(0.05);' 2>/dev/null | \
-                     timeout 25 $(command -v mariadb || command -v mysql) >/dev/null 2>&1 &",
+                    "exec >/dev/null 2>&1; yes 'FLUSH TABLES WITH READ LOCK; DO SLEEP(0.6); UNLOCK TABLES; DO SLEEP(0.05);' | \
+                     timeout 25 $(command -v mariadb || command -v mysql) &",
                 ),
             ),
             NOTHING_MOVES,
