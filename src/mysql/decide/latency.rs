@@ -12,6 +12,9 @@ const LOAD_WINDOW_MS: u64 = 8_000;
 pub(crate) const SHORT_INTERVAL_MS: u64 = 200;
 /// One stall of 5 s, with the probes around it, does not count.
 const SINGLE_STALL_MS: u64 = 7_000;
+/// Two such stalls, as at the beginning and the end of a snapshot, take less time and delay fewer probes than this.
+const TWO_STALLS_MS: u64 = 13_000;
+const TWO_STALLS_PROBES: usize = 10;
 /// The time with a lost ping counts double. TCP pauses after a loss, and carries far more packets than the probes.
 const LOST_PING_WEIGHT: u64 = 2;
 /// Shares of the time with slow probes.
@@ -100,6 +103,17 @@ impl Measurements<'_> {
         100 * (stalls.iter().sum::<u64>() - ignored) >= SLOW_PERCENT * (span(probes).max(window_ms) - ignored)
     }
 
+    fn is_slow(&self) -> bool {
+        let delays = Vec::from_iter(
+            self.last(WINDOW_MS)
+                .iter()
+                .map(|probe| self.own_slow_ms(probe))
+                .filter(|ms| *ms > 0),
+        );
+        (delays.len() >= TWO_STALLS_PROBES || delays.iter().sum::<u64>() >= TWO_STALLS_MS)
+            && self.is_sustained(WINDOW_MS, |probe| self.own_slow_ms(probe))
+    }
+
     /// Whether this node itself was slow for much of this recent period.
     pub(crate) fn was_slow_within(&self, window_ms: u64) -> bool {
         percent(self.last(window_ms), |probe| self.own_slow_ms(probe)) >= SLOW_PERCENT
@@ -126,7 +140,7 @@ impl Measurements<'_> {
     pub(crate) fn of_replica(&self) -> Latency {
         let probes = self.last(WINDOW_MS);
         let share = |resource| percent(probes, |probe| self.slow_ms(probe, resource));
-        let speed = if self.is_sustained(WINDOW_MS, |probe| self.own_slow_ms(probe)) {
+        let speed = if self.is_slow() {
             // A lack of CPU delays the other probes too.
             Speed::Slow(match share(Bottleneck::Cpu) {
                 NORMAL_PERCENT.. => Bottleneck::Cpu,

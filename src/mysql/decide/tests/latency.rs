@@ -98,6 +98,30 @@ fn overload_a_stall_and_a_bad_gateway_are_no_failure() {
     }
 }
 
+#[test]
+fn two_stalls_in_a_row_are_no_failure_but_three_are() {
+    let stall = |number: u64| Probe {
+        at_ms: 5600 * number,
+        span_ms: 5600,
+        query_us: 5_300_000,
+        ping_us: Some(200),
+        ..Probe::default()
+    };
+    let speed = |probes| {
+        Measurements {
+            probes,
+            max_probe: Duration::from_millis(50),
+            max_ack: Duration::from_millis(75),
+            cores: 4,
+        }
+        .of_primary(USUAL)
+        .speed
+    };
+    let stalls = [1, 2, 3].map(stall);
+    assert_eq!(speed(&stalls[..2]), Speed::Unsteady);
+    assert_eq!(speed(&stalls), Speed::Failing(Bottleneck::Cpu));
+}
+
 fn node(speed: Speed, has_handed_over: bool) -> Latency {
     Latency {
         speed,
