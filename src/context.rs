@@ -112,8 +112,8 @@ impl ClusterContext {
             pacemaker_runs,
             votes,
             tools,
+            cluster: cluster.map(|status| status.with_erased_failures(&configuration)),
             configuration,
-            cluster,
         })
     }
 
@@ -132,7 +132,7 @@ impl ClusterContext {
     pub(crate) fn refresh(&mut self) -> Result<()> {
         self.tools = self.tools.with(Deadline::after(CALL));
         self.configuration = Configuration::ask(&self.tools)?;
-        self.cluster = Status::ask(&self.tools);
+        self.cluster = Status::ask(&self.tools).map(|status| status.with_erased_failures(&self.configuration));
         self.observed_at = clock::unix_seconds();
         Ok(())
     }

@@ -1,9 +1,12 @@
 //! Failed actions in the CIB, and the bans that affect the placement of the primary.
 
 use super::configuration::{Configuration, PROMOTED, Resource};
+use super::status::Failure;
 
 /// Pacemaker's value of `INFINITY`.
 const INFINITY: u64 = 1_000_000;
+/// The `op-status` of an action that has not ended.
+const PENDING: &str = "-1";
 
 pub(crate) struct FailedAction {
     pub(crate) node: String,
@@ -37,6 +40,33 @@ impl Configuration {
                     reason,
                     at: action.text("last-rc-change").parse().unwrap_or_default(),
                 });
+            }
+        }
+        found
+    }
+
+    /// Failed starts of which only the fail count is left, which still bans the node. A cleanup resets the count and then erases
+    /// the history, so this is what becomes of a start that fails in between.
+    pub(super) fn erased_start_failures(&self) -> Vec<Failure> {
+        let (mut found, resources) = (Vec::new(), self.resources());
+        for node in self.nodes() {
+            let Some(state) = self.node_state(&node) else { continue };
+            let actions = state.all("lrm_rsc_op");
+            for Resource { id, .. } in &resources {
+                let action = |name| actions.iter().find(|it| it.text("id") == format!("{id}_{name}"));
+                let count = self.transient(&node, &format!("fail-count-{id}#start_0"));
+                // Until the probe that follows a cleanup has ended, the reset count may not have reached the CIB.
+                if count.is_some_and(|count| number(count) == INFINITY)
+                    && action("last_0").is_some_and(|it| it.text("op-status") != PENDING)
+                    && action("last_failure_0").is_none_or(|it| it.text("operation") != "start")
+                {
+                    found.push(Failure {
+                        resource: id.clone(),
+                        operation: "start".to_owned(),
+                        node: node.clone(),
+                        reason: "its fail count is INFINITY; see Pacemaker's log for the cause".to_owned(),
+                    });
+                }
             }
         }
         found
@@ -91,4 +121,31 @@ impl Configuration {
 
 fn number(text: &str) -> u64 {
     text.parse().unwrap_or(INFINITY).min(INFINITY)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fail_count_without_its_action_is_a_failed_start() {
+        let probe = "<lrm_rsc_op id='db_last_0' operation='monitor' op-status='0'/>";
+        let listed = format!("{probe}<lrm_rsc_op id='db_last_failure_0' operation='start'/>");
+        for (count, history, expected) in [
+            ("INFINITY", probe, 1),
+            ("1000000", probe, 1),
+            ("1", probe, 0),
+            ("INFINITY", &listed, 0),
+            ("INFINITY", "", 0),
+            ("INFINITY", "<lrm_rsc_op id='db_last_0' op-status='-1'/>", 0),
+        ] {
+            let xml = format!(
+                "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='db'/></resources>
+                </configuration><status><node_state uname='n1'>{history}<transient_attributes>
+                <nvpair name='fail-count-db#start_0' value='{count}'/></transient_attributes></node_state></status></cib>"
+            );
+            let found = Configuration::parse(&xml, "test").unwrap().erased_start_failures();
+            assert_eq!(found.len(), expected, "{count} {history}");
+        }
+    }
 }

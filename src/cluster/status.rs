@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use quick_xml::escape::unescape;
 
+use super::configuration::Configuration;
 use super::xml::Element;
 use super::{Cluster, Tools};
 use crate::error::{Error, Result};
@@ -124,6 +125,12 @@ impl Status {
             failures: root.all("failure").into_iter().map(failure).collect(),
             fencing: root.all("fence_event").into_iter().map(fence_attempt).collect(),
         })
+    }
+
+    /// Adds the failures that `crm_mon` does not list.
+    pub(crate) fn with_erased_failures(mut self, cib: &Configuration) -> Status {
+        self.failures.extend(cib.erased_start_failures());
+        self
     }
 
     pub(crate) fn node(&self, name: &str) -> Option<&Node> {

@@ -84,7 +84,12 @@ impl Failures {
             if matches!(kind, Failed::ServerStart { .. }) {
                 report.next_start = Some(case.backoff.ends_at);
             }
-            if !case.backoff.is_over() {
+            // A cleanup would also erase the result of a start that is still running.
+            let is_busy = context
+                .status()?
+                .instance_on(id, node)
+                .is_some_and(|it| it.action.is_some());
+            if !case.backoff.is_over() || is_busy {
                 continue;
             }
             case.is_retrying = true;

@@ -4,8 +4,8 @@ use lab::Fault::{Kill, PowerOff, PowerOn};
 use lab::family::{Words, both};
 
 use super::{
-    EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, MYSQL_9, Scenario,
-    release, test,
+    DEBIAN_12, EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, MYSQL_9,
+    Scenario, release, test,
 };
 use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, PrimaryOn, Prints, Verdict};
 use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Leave, Measure, Session, Shell, Sql, Write};
@@ -192,6 +192,24 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 Primary,
                 "baton history --repairs 1",
                 &[both("db had failed to start, and runs again")],
+            )),
+            FINE,
+        ],
+    },
+    Scenario {
+        name: "fail-count-left-behind",
+        story: "a cleanup has erased a failed start but not its fail count, which keeps the server stopped",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2), release(DEBIAN_12, 2)],
+        bound: 3,
+        script: &[
+            Shell(
+                Replica,
+                both("attrd_updater --name fail-count-db#start_0 --update INFINITY"),
+            ),
+            Expect(Prints(
+                Replica,
+                "attrd_updater --name fail-count-db#start_0 --query | grep INFINITY",
+                &[both("exit status 1")],
             )),
             FINE,
         ],
