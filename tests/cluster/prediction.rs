@@ -61,7 +61,13 @@ impl Run<'_> {
     /// Called before each step. A prediction is about one fault, so any further interference ends it.
     pub(super) fn predict(&mut self, step: Step, previous: Option<Step>) -> Result<()> {
         match step {
-            Step::Expect(_) | Step::Write(_) | Step::Pause | Step::Resume | Step::Measure | Step::In(..) => {
+            Step::Expect(_)
+            | Step::Write(_)
+            | Step::Pause
+            | Step::Resume
+            | Step::FullLoad
+            | Step::Measure
+            | Step::In(..) => {
                 return Ok(());
             }
             _ => self.prediction = None,

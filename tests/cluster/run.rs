@@ -176,6 +176,7 @@ impl<'s> Run<'s> {
         match step {
             Step::Write(seconds) => pause(Duration::from_secs(seconds)),
             Step::Pause => self.pause_clients()?,
+            Step::FullLoad => self.writers.begin_full_load(),
             Step::Resume => self.resume_clients(),
             Step::Hit(who, fault) => {
                 if !matches!(fault, Fault::ShutDown | Fault::PowerOn) {
@@ -236,7 +237,10 @@ impl<'s> Run<'s> {
                 self.mark = Mark::now();
                 self.measured = true;
             }
-            Step::CleanUp => self.until = Some(Instant::now()),
+            Step::CleanUp => {
+                self.until = Some(Instant::now());
+                self.writers.end_full_load();
+            }
             Step::Expect(expect) => self.expect(expect)?,
         }
         Ok(())

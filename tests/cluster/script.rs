@@ -26,6 +26,8 @@ pub(crate) enum Step {
     /// Clients pause, with nothing on its way, and go on.
     Pause,
     Resume,
+    /// Clients hardly rest, from here to the clean-up.
+    FullLoad,
     Hit(Who, Fault),
     /// The whole node stands still for so many seconds, as during a snapshot of a virtual machine.
     Stall(Who, u64),
@@ -169,6 +171,7 @@ impl Step {
         match self {
             Step::Write(seconds) => format!("clients are writing for {seconds} s"),
             Step::Pause => "clients pause".to_owned(),
+            Step::FullLoad => "clients write at full speed".to_owned(),
             Step::Resume => "clients go on".to_owned(),
             Step::Hit(who, fault) => fault.describe(at(who)),
             Step::Stall(who, seconds) => format!("{} stands still for {seconds} s", at(who)),

@@ -77,10 +77,8 @@ fn label(server: &Process) -> String {
 /// The argument with the parameters whose change needs a new watcher.
 fn settings_label(config: &Config) -> String {
     let ip = config.connectivity_check.map(|ip| ip.to_string()).unwrap_or_default();
-    format!(
-        "--probes={ip},{}",
-        config.max_probe_latency.unwrap_or_default().as_millis()
-    )
+    let [probe, ack] = [config.max_probe_latency, config.max_ack_latency].map(|it| it.unwrap_or_default().as_millis());
+    format!("--probes={ip},{probe},{ack}")
 }
 
 /// The exits of the server and of Pacemaker.

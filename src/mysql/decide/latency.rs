@@ -9,7 +9,9 @@ pub(crate) const WINDOW_MS: u64 = 18_000;
 const ACK_WINDOW_MS: u64 = 12_000;
 const LOAD_WINDOW_MS: u64 = 8_000;
 /// Between two probes while anything is slow.
-pub(crate) const SHORT_INTERVAL_MS: u64 = 200;
+pub(crate) const SHORT_INTERVAL_MS: u64 = 100;
+/// Each interval is longer by a random part of this. A fixed one could always meet the same phase of a periodic stall.
+pub(crate) const JITTER_MS: u64 = 300;
 /// One stall of 5 s, with the probes around it, does not count.
 const SINGLE_STALL_MS: u64 = 7_000;
 /// Two such stalls, as at the beginning and the end of a snapshot, take less time and delay fewer probes than this.
@@ -75,7 +77,7 @@ impl Measurements<'_> {
             (Bottleneck::Network, None) => return LOST_PING_WEIGHT * probe.span_ms,
         };
         if exceeds(micros, self.max_probe) {
-            probe.span_ms.min(micros / 1000 + 2 * SHORT_INTERVAL_MS)
+            probe.span_ms.min(micros / 1000 + SHORT_INTERVAL_MS + JITTER_MS)
         } else {
             0
         }

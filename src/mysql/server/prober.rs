@@ -9,9 +9,9 @@ use nix::fcntl::OFlag;
 
 use super::{connect, log_files, owner, watched};
 use crate::error::{Error, Result};
-use crate::mysql::config::Config;
+use crate::mysql::config::{Config, MAX_ACK_LATENCY};
 use crate::mysql::connection::Connection;
-use crate::mysql::decide::latency::{SHORT_INTERVAL_MS, WINDOW_MS};
+use crate::mysql::decide::latency::{JITTER_MS, SHORT_INTERVAL_MS, WINDOW_MS};
 use crate::mysql::dialect::probe::{self, AckCounters};
 use crate::mysql::dialect::sessions;
 use crate::mysql::state::{LogEnd, Probe, Work};
@@ -24,6 +24,9 @@ const INTERVAL_MS: u64 = 1000;
 const NOTABLE_US: u64 = 30_000;
 const NOTABLE_ACK_PERCENT: u64 = 25;
 const SHORT_INTERVALS: usize = 25;
+/// A waiting commit is timed in so many steps, up to `max_ack_latency` or this time.
+const ACK_STEPS: u32 = 3;
+const LONGEST_TIMED_WAIT: Duration = Duration::from_millis(300);
 /// A monitor learns of a stall after this time.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Older results are those of a watcher that cannot log in.
@@ -116,8 +119,7 @@ impl Prober {
         let (mut probes, mut stored_at) = (Vec::new(), 0);
         loop {
             let is_alert = probes.iter().rev().take(SHORT_INTERVALS).any(is_notable);
-            // A fixed interval could always meet the same phase of a periodic stall.
-            let jitter = random::bytes().map_or(0, |[byte]| u64::from(byte) % 100);
+            let jitter = random::bytes().map_or(0, |[byte]| u64::from(byte) * JITTER_MS / 255);
             let interval = Duration::from_millis(jitter + if is_alert { SHORT_INTERVAL_MS } else { INTERVAL_MS });
             let began = Instant::now();
             Deadline::after(interval).pause(interval);
@@ -171,7 +173,8 @@ impl Prober {
                 self.acks.wait_us.saturating_sub(earlier.wait_us),
             )
         };
-        (probe.ack_us, probe.ack_total_ms) = (wait_us / waits.max(1), wait_us / 1000);
+        probe.ack_total_ms = probe.ack_us.max(wait_us) / 1000;
+        probe.ack_us = probe.ack_us.max(wait_us / waits.max(1));
         Some(probe)
     }
 
@@ -221,7 +224,30 @@ impl Prober {
                 counters => self.acks = counters?,
             }
         }
+        // A server that is slow itself also reads its acknowledgements late.
+        if self.acks.is_waiting && probe.query_us <= NOTABLE_US {
+            probe.ack_us = micros(self.time_waiting_commit(session)?);
+        }
         Ok(())
+    }
+
+    /// For how long, at least, no acknowledgement arrives from now on. The server's mean does not show a replica that stalls most
+    /// of the time: each stall counts once, beside all the quick commits that follow it.
+    fn time_waiting_commit(&mut self, session: &mut Connection) -> Result<Duration> {
+        let limit = self.config.max_ack_latency.unwrap_or(MAX_ACK_LATENCY.recommended);
+        let step = limit.min(LONGEST_TIMED_WAIT) / ACK_STEPS;
+        let (began, commits) = (Instant::now(), self.acks.commits);
+        let mut waited = Duration::ZERO;
+        for _ in 0..ACK_STEPS {
+            Deadline::after(step).pause(step);
+            let elapsed = began.elapsed();
+            self.acks = probe::ack_counters(session)?;
+            if !self.acks.is_waiting || self.acks.commits != commits {
+                break;
+            }
+            waited = elapsed;
+        }
+        Ok(waited)
     }
 
     fn count_work(&mut self) -> Work {

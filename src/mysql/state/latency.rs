@@ -16,8 +16,9 @@ pub(crate) struct Probe {
     pub(crate) write_us: u64,
     /// A ping of `connectivity_check`: 0 without that parameter, and none if it was lost.
     pub(crate) ping_us: Option<u64>,
-    /// The mean wait for a semi-sync acknowledgement, and the sum of these waits.
+    /// The mean wait for a semi-sync acknowledgement, or the wait that this probe timed if that was longer.
     pub(crate) ack_us: u64,
+    /// The sum of the waits.
     pub(crate) ack_total_ms: u64,
     pub(crate) work: Work,
 }

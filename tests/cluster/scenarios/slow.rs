@@ -6,11 +6,13 @@ use lab::slow::Slowness::{self, Stutter};
 use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
 use super::{MARIADB, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{NewPrimary, NoFailover, Prints, Whole};
-use crate::script::Step::{self, CleanUp, Cluster, Expect, Fast, Measure, Shell, Slow, Steps, Write};
+use crate::script::Step::{self, CleanUp, Cluster, Expect, Fast, FullLoad, Measure, Shell, Slow, Steps, Write};
 use crate::script::Who::{Primary, Replica, Successor};
 
 const SLOW_REPLICA: Slowness = Stutter(600, 10);
 const SLOW_PRIMARY: Slowness = Stutter(3000, 50);
+/// So many commits fit between two stalls that the mean wait stays far below the limit.
+const BURSTS: Slowness = Stutter(220, 50);
 const MODERATE: Slowness = Stutter(300, 30);
 
 /// Both nodes have enough probes, and a failover is possible.
@@ -27,6 +29,15 @@ const IS_SEMI_SYNC: Step = Shell(
     Primary,
     both("crm_attribute --name baton-db-epoch --query --quiet | grep '\"required\":1'"),
 );
+const REPLICA_IS_EXCLUDED: Step = Expect(Prints(
+    Primary,
+    "baton status --json",
+    &[
+        both(r#""node": "{replica}", "problem": "commits do not wait"#),
+        both(r#""kind": "slow-node""#),
+        both(r#""asynchronous""#),
+    ],
+));
 const NOTHING_MOVES: Step = Steps(&[Expect(NoFailover(25)), IS_SEMI_SYNC, NO_NEW_INCIDENT]);
 
 pub(super) const SCENARIOS: &[Scenario] = &[
@@ -37,21 +48,31 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         bound: 3,
         script: &[
             ALL_ARE_FAST,
+            // Resting clients would sleep through most of each stall, and then no reaction is due.
+            FullLoad,
             Measure,
             Slow(Replica, SLOW_REPLICA),
             Write(12),
-            Expect(Prints(
-                Primary,
-                "baton status --json",
-                &[
-                    both(r#""node": "{replica}", "problem": "commits do not wait"#),
-                    both(r#""kind": "slow-node""#),
-                    both(r#""asynchronous""#),
-                ],
-            )),
+            REPLICA_IS_EXCLUDED,
             Expect(NoFailover(6)),
             CleanUp,
             Fast(Replica, SLOW_REPLICA),
+            FORGET_REACTIONS,
+        ],
+    },
+    Scenario {
+        name: "slow-replica-in-bursts",
+        story: "the replica stalls most of the time, and acknowledges many commits quickly in between",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            ALL_ARE_FAST,
+            FullLoad,
+            Measure,
+            Slow(Replica, BURSTS),
+            REPLICA_IS_EXCLUDED,
+            CleanUp,
+            Fast(Replica, BURSTS),
             FORGET_REACTIONS,
         ],
     },
@@ -101,6 +122,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 ),
             ),
             NOTHING_MOVES,
+            FullLoad,
             Slow(Replica, MODERATE),
             Slow(Primary, MODERATE),
             NOTHING_MOVES,
@@ -117,6 +139,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("{replica}: commits wait"), both("exit status 1")],
             )),
             NOTHING_MOVES,
+            CleanUp,
             Fast(Replica, MODERATE),
             ALL_ARE_FAST,
             Cluster("for it in ack probe; do crm_resource -r db --delete-parameter max_${it}_latency; done"),

@@ -93,6 +93,7 @@ struct Shared {
     pace: Pace,
     stop: AtomicBool,
     paused: AtomicBool,
+    has_full_load: AtomicBool,
     /// Writers that wait for an answer.
     asking: AtomicU32,
     heard: Mutex<Heard>,
@@ -123,6 +124,7 @@ impl Shared {
         match self.pace {
             Pace::SteadyLoad => return pause(LOAD_REST),
             Pace::Timing => return pause(TIMING_REST),
+            _ if self.has_full_load.load(Ordering::SeqCst) => return pause(LOAD_REST),
             Pace::Single | Pace::Light => pause(SHORT_REST),
         }
         let until = self.hurry.lock().unwrap_or_else(PoisonError::into_inner);
@@ -146,6 +148,7 @@ impl Writers {
                 pace,
                 stop: AtomicBool::new(false),
                 paused: AtomicBool::new(false),
+                has_full_load: AtomicBool::new(false),
                 asking: AtomicU32::new(0),
                 heard: Mutex::default(),
                 hurry: Mutex::new(Instant::now()),
@@ -184,6 +187,15 @@ impl Writers {
     pub fn hurry(&self) {
         *self.shared.hurry.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now() + MOMENT;
         self.shared.told_to_hurry.notify_all();
+    }
+
+    /// The same until [`Writers::end_full_load`]. A benchmark's clients keep their pace.
+    pub fn begin_full_load(&self) {
+        self.shared.has_full_load.store(true, Ordering::SeqCst);
+    }
+
+    pub fn end_full_load(&self) {
+        self.shared.has_full_load.store(false, Ordering::SeqCst);
     }
 
     /// Nothing is on its way when this returns.
