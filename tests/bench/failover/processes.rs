@@ -40,7 +40,12 @@ impl Process {
     }
 
     pub(crate) fn cpu_time(&self) -> Result<Duration> {
-        self.number_after("schedstat", "").map(Duration::from_nanos)
+        let threads = std::fs::read_dir(format!("/proc/{}/task", self.0)).map_err(|error| error.to_string())?;
+        let mut nanos = 0;
+        for thread in threads.flatten() {
+            nanos += self.number_after(&format!("task/{}/schedstat", thread.file_name().display()), "")?;
+        }
+        Ok(Duration::from_nanos(nanos))
     }
 
     pub(crate) fn peak_resident_bytes(&self) -> Result<u64> {
