@@ -139,7 +139,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("{replica}: commits wait"), both("exit status 1")],
             )),
             NOTHING_MOVES,
-            CleanUp,
             Fast(Replica, MODERATE),
             ALL_ARE_FAST,
             Cluster("for it in ack probe; do crm_resource -r db --delete-parameter max_${it}_latency; done"),
