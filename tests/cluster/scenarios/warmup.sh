@@ -53,4 +53,6 @@ require_warm() {
     hot_query >/run/pages-warm
     cat /run/pages-cold /run/pages-warm /run/switchover.log || true
     test $((10 * $(cat /run/pages-warm))) -lt "$(cat /run/pages-cold)"
+    # The list for the next start must also have the system tablespace, which is in no batch of a warm-up.
+    grep --quiet '^0,' /var/lib/mysql/ib_buffer_pool || test "$orders" = store.orders
 }

@@ -15,11 +15,12 @@ use crate::mysql::connection::Connection;
 use crate::mysql::server::connect;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::{Lock, RUN_DIRECTORY};
-use pages::Pages;
+use pages::{Pages, Tier};
 use pool::Pool;
 
-/// The pages of one load before a switchover, and of one in the background: 512 MB and 64 MB at the usual page size.
-const BATCH: usize = 32_768;
+/// A pass may evict hot pages that the replica already had.
+const PASSES: [Tier; 4] = [Tier::Hot, Tier::All, Tier::Hot, Tier::Hot];
+/// The pages of one load in the background: 64 MB at the usual page size.
 const BACKGROUND_BATCH: usize = 4096;
 const BACKGROUND_PAUSE: Duration = Duration::from_secs(2);
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -27,7 +28,7 @@ const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Loaded {
     pub(crate) bytes: u64,
-    /// What the replica lacked at first.
+    /// What the replica lacked, and had room for.
     pub(crate) missing_bytes: u64,
 }
 
@@ -54,60 +55,69 @@ impl Warmup {
         deadline.poll("another warm-up", LOCK_POLL_INTERVAL, || Lock::try_take(&path))
     }
 
-    /// On the primary: stores the list of its cached pages.
+    /// On the primary: stores the lists of its cached pages.
     pub(crate) fn publish(&self) -> Result<()> {
         let deadline = Deadline::after(self.timeout);
         let (_lock, mut pool) = (self.lock(deadline)?, Pool::open(&self.config, deadline)?);
-        pool.cached()?.store(&mut pool.session)
+        for tier in [Tier::Hot, Tier::All] {
+            pool.cached(tier)?.store(&mut pool.session, tier)?;
+        }
+        Ok(())
     }
 
-    /// On a replica: loads what it lacks of that list, at full speed.
+    /// On a replica: loads what it lacks of those lists, at full speed.
     pub(crate) fn load(&self, primary: &str) -> Result<Loaded> {
         let deadline = Deadline::after(self.timeout);
         let (_lock, mut pool) = (self.lock(deadline)?, Pool::open(&self.config, deadline)?);
-        let missing = self.missing(&mut pool, primary)?;
-        let mut loaded = Loaded {
-            bytes: 0,
-            missing_bytes: missing.len() as u64 * pool.page_size,
-        };
-        let before = bytes_read(&mut pool.session)?;
-        for batch in missing.chunks(BATCH) {
-            if deadline.expired() || !pool.unthrottled(batch.len() as u64 + 1, |pool| pool.load(batch))? {
+        let (before, mut missing_bytes) = (bytes_read(&mut pool.session)?, 0);
+        for (index, tier) in PASSES.into_iter().enumerate() {
+            let missing = match self.missing(&mut pool, primary, tier) {
+                Err(_) if index > 0 && deadline.expired() => break,
+                missing => missing?,
+            };
+            if !PASSES[..index].contains(&tier) {
+                missing_bytes += missing.len() as u64 * pool.page_size;
+            }
+            if !missing.is_empty() && !pool.load_quickly(&missing, tier)? {
                 break;
             }
         }
+        // The dump file lists only the last batch now. After a timeout, the server still writes it when its load ends.
+        let _ = pool.dump(Tier::All);
         // InnoDB skips some pages without an error, such as the encrypted ones on MariaDB.
-        loaded.bytes = bytes_read(&mut pool.session)?
-            .saturating_sub(before)
-            .min(loaded.missing_bytes);
-        Ok(loaded)
+        let bytes = bytes_read(&mut pool.session)?.saturating_sub(before).min(missing_bytes);
+        Ok(Loaded { bytes, missing_bytes })
     }
 
-    /// The same slowly.
+    /// Slowly loads the hot pages alone.
     pub(crate) fn load_in_background(&self, primary: &str) -> Result<()> {
         let deadline = Deadline::after(self.timeout);
         let mut pool = Pool::open(&self.config, deadline)?;
-        let missing = self.lock(deadline).and_then(|_lock| self.missing(&mut pool, primary))?;
+        let missing = self
+            .lock(deadline)
+            .and_then(|_lock| self.missing(&mut pool, primary, Tier::Hot))?;
         for batch in missing.chunks(BACKGROUND_BATCH) {
             if deadline.expired() || !self.lock(deadline).and_then(|_lock| pool.load(batch))? {
                 break;
             }
             deadline.pause(BACKGROUND_PAUSE);
         }
+        let _ = self.lock(deadline).and_then(|_lock| pool.dump(Tier::All));
         Ok(())
     }
 
     /// As this node's tablespace IDs and page numbers.
-    fn missing(&self, pool: &mut Pool<'_>, primary: &str) -> Result<Vec<(u64, u64)>> {
-        let mut pages = Pages::fetch(&mut connect::remote_connection(
-            &self.config,
-            primary,
-            self.config.hang_timeout,
-        )?)?;
-        pages.subtract(&pool.cached()?);
+    fn missing(&self, pool: &mut Pool<'_>, primary: &str, tier: Tier) -> Result<Vec<(u64, u64)>> {
+        let mut source = connect::remote_connection(&self.config, primary, self.config.hang_timeout)?;
+        let mut pages = Pages::fetch(&mut source, tier)?;
+        if tier == Tier::All {
+            pages.subtract(&Pages::fetch(&mut source, Tier::Hot)?);
+        }
+        pages.subtract(&pool.cached(Tier::All)?);
+        let room = pool.room_for(tier)? as usize;
         let local =
             |(name, page): (&str, u64)| Some((pool.tablespaces.get(name).filter(|it| page < it.pages)?.id, page));
-        Ok(pages.iter().filter_map(local).take(pool.capacity).collect())
+        Ok(pages.iter().filter_map(local).take(room).collect())
     }
 
     /// How much the server of `node` has read into its buffer pool since it started.

@@ -1,4 +1,4 @@
-//! A set of InnoDB pages, and the table `baton.cached_pages`, from which replicas read the primary's. It is not replicated.
+//! A set of InnoDB pages, and the unreplicated tables from which replicas read the primary's.
 
 use std::collections::BTreeMap;
 
@@ -11,9 +11,26 @@ use crate::mysql::connection::{Connection, Statement, quote};
 /// The pages in one bitmap.
 const SEGMENT: u64 = 1 << 16;
 const ROWS_PER_INSERT: usize = 50;
-const CREATE: &str = "CREATE TABLE IF NOT EXISTS baton.cached_pages (id INT PRIMARY KEY, tablespace TEXT NOT NULL, \
+const DEFINITION: &str = "(id INT PRIMARY KEY, tablespace TEXT NOT NULL, \
     segment INT UNSIGNED NOT NULL, bitmap TEXT NOT NULL) ENGINE=InnoDB CHARSET=utf8mb4 \
     COMMENT='the contents of the buffer pool, written by baton, not replicated'";
+
+/// A part of the buffer pool.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Tier {
+    /// The pages that were used last.
+    Hot,
+    All,
+}
+
+impl Tier {
+    fn table(self) -> &'static str {
+        match self {
+            Tier::Hot => "baton.hot_pages",
+            Tier::All => "baton.cached_pages",
+        }
+    }
+}
 
 /// Bitmaps by tablespace and segment. Tablespaces have the same names on all nodes, but not the same IDs.
 #[derive(Default)]
@@ -43,10 +60,11 @@ impl Pages {
     }
 
     /// The session must not write to the binary log.
-    pub(super) fn store(&self, session: &mut Connection) -> Result<()> {
-        for statement in [CREATE, "BEGIN", "DELETE FROM baton.cached_pages"] {
-            session.run(statement)?;
-        }
+    pub(super) fn store(&self, session: &mut Connection, tier: Tier) -> Result<()> {
+        let table = tier.table();
+        session.run(format!("CREATE TABLE IF NOT EXISTS {table} {DEFINITION}"))?;
+        session.run("BEGIN")?;
+        session.run(format!("DELETE FROM {table}"))?;
         let mut rows = Vec::new();
         for (id, ((tablespace, segment), bitmap)) in self.0.iter().enumerate() {
             rows.push(format!(
@@ -56,18 +74,18 @@ impl Pages {
             ));
         }
         for rows in rows.chunks(ROWS_PER_INSERT) {
-            let insert = "INSERT INTO baton.cached_pages";
+            let insert = format!("INSERT INTO {table}");
             session.run(Statement::shown_as(
                 format!("{insert} VALUES {}", rows.join(",")),
-                insert,
+                &insert,
             ))?;
         }
         session.run("COMMIT")
     }
 
-    pub(super) fn fetch(primary: &mut Connection) -> Result<Pages> {
+    pub(super) fn fetch(primary: &mut Connection, tier: Tier) -> Result<Pages> {
         let mut pages = Pages::default();
-        for row in primary.rows("SELECT tablespace, segment, bitmap FROM baton.cached_pages")? {
+        for row in primary.rows(&format!("SELECT tablespace, segment, bitmap FROM {}", tier.table()))? {
             let key = (row.text(&["tablespace"])?.to_owned(), row.number(&["segment"])?);
             pages
                 .0

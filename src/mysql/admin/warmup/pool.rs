@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::pages::Pages;
+use super::pages::{Pages, Tier};
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::connection::Connection;
@@ -16,11 +16,15 @@ use crate::sys::deadline::Deadline;
 use crate::sys::files;
 use crate::sys::signals::SignalGuard;
 
+/// The pages of one quick load: 512 MB at the usual page size.
+const BATCH: usize = 32_768;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The status of a load has its time in whole seconds, so two loads may end with the same text.
 const STATUS_RESOLUTION: Duration = Duration::from_secs(1);
+/// The share of a buffer pool that counts as hot.
+const HOT_PERCENT: u64 = 75;
 const SETTINGS: &str = "SELECT COALESCE(@@innodb_data_home_dir, '') AS home, @@innodb_buffer_pool_filename AS file, \
-    @@innodb_page_size AS page_size, @@innodb_buffer_pool_size AS size, @@innodb_io_capacity AS io_capacity";
+    @@innodb_page_size AS page_size, @@innodb_buffer_pool_size AS size";
 
 pub(super) struct Tablespace {
     pub(super) id: u64,
@@ -32,9 +36,8 @@ pub(super) struct Pool<'a> {
     pub(super) session: Connection,
     dump_file: PathBuf,
     pub(super) page_size: u64,
-    pub(super) capacity: usize,
-    /// A busy MySQL server loads only so many pages per second.
-    throttle: Option<u64>,
+    capacity: u64,
+    family: Family,
     pub(super) tablespaces: BTreeMap<String, Tablespace>,
     deadline: Deadline,
 }
@@ -50,8 +53,8 @@ impl<'a> Pool<'a> {
                 .datadir
                 .join(settings.text(&["home"])?)
                 .join(settings.text(&["file"])?),
-            capacity: (settings.number(&["size"])? / page_size.max(1)) as usize,
-            throttle: (family == Family::MySql).then_some(settings.number(&["io_capacity"])?),
+            capacity: settings.number(&["size"])? / page_size.max(1),
+            family,
             tablespaces: tablespaces(&mut session, family)?,
             config,
             session,
@@ -60,18 +63,43 @@ impl<'a> Pool<'a> {
         })
     }
 
-    /// A load that is in progress, as after a start, delays this.
-    pub(super) fn cached(&mut self) -> Result<Pages> {
+    /// How many pages of this tier may be loaded. Only hot ones replace others.
+    pub(super) fn room_for(&mut self, tier: Tier) -> Result<u64> {
+        Ok(match tier {
+            Tier::Hot => self.capacity * HOT_PERCENT / 100,
+            Tier::All => self.capacity.saturating_sub(self.used()?),
+        })
+    }
+
+    fn used(&mut self) -> Result<u64> {
+        self.session
+            .row("SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_data'")?
+            .number(&["Value"])
+    }
+
+    /// Writes the dump file, which the server also loads at its next start. A load in progress delays this.
+    pub(super) fn dump(&mut self, tier: Tier) -> Result<()> {
+        let percent = match (tier, self.family) {
+            (Tier::All, _) => 100,
+            (Tier::Hot, Family::MariaDb) => HOT_PERCENT,
+            // MySQL takes a percentage of the used pages.
+            (Tier::Hot, Family::MySql) => (HOT_PERCENT * self.capacity / self.used()?.max(1)).min(100),
+        };
         let (path, deadline) = (self.dump_file.clone(), self.deadline);
         let modified = || path.symlink_metadata().and_then(|file| file.modified()).ok();
         let before = modified();
-        self.with_at_least("innodb_buffer_pool_dump_pct", 100, |pool| {
+        self.with_setting("innodb_buffer_pool_dump_pct", percent, |pool| {
             pool.session.run("SET GLOBAL innodb_buffer_pool_dump_now = ON")?;
             deadline.poll("InnoDB's list of cached pages", POLL_INTERVAL, || {
-                Ok(modified().filter(|now| Some(*now) != before))
+                Ok(modified().filter(|now| Some(*now) != before).map(drop))
             })
-        })?;
-        let file = files::open_regular(&path).map_err(|error| Error::file("cannot read", &path, error))?;
+        })
+    }
+
+    pub(super) fn cached(&mut self, tier: Tier) -> Result<Pages> {
+        self.dump(tier)?;
+        let path = &self.dump_file;
+        let file = files::open_regular(path).map_err(|error| Error::file("cannot read", path, error))?;
         let names = BTreeMap::from_iter(self.tablespaces.iter().map(|(name, it)| (it.id.to_string(), name)));
         let mut pages = Pages::default();
         for line in BufReader::new(file).lines().map_while(std::io::Result::ok) {
@@ -84,7 +112,25 @@ impl<'a> Pool<'a> {
         Ok(pages)
     }
 
-    /// Loads these tablespace IDs and page numbers. Returns false if the deadline came first.
+    /// Loads tablespace IDs and page numbers at full speed. Returns false if the deadline came first.
+    pub(super) fn load_quickly(&mut self, pages: &[(u64, u64)], tier: Tier) -> Result<bool> {
+        // InnoDB inserts a page so far from the end of its LRU list. At the usual 37%, the pages of a load evict each other.
+        // Each change walks that list under a mutex, which is too costly for a load in the background.
+        let position = match tier {
+            Tier::Hot => 95,
+            Tier::All => 5,
+        };
+        self.with_setting("innodb_old_blocks_pct", position, |pool| {
+            for batch in pages.chunks(BATCH) {
+                if pool.deadline.expired() || !pool.unthrottled(batch.len() as u64 + 1, |pool| pool.load(batch))? {
+                    return Ok(false);
+                }
+            }
+            Ok(true)
+        })
+    }
+
+    /// The same with the server's own settings.
     pub(super) fn load(&mut self, pages: &[(u64, u64)]) -> Result<bool> {
         let lines = String::from_iter(pages.iter().map(|(id, page)| format!("{id},{page}\n")));
         // The directory belongs to the server's user, so root must not write there.
@@ -107,24 +153,26 @@ impl<'a> Pool<'a> {
         }
     }
 
-    /// Runs `work` while the server may load this many pages per second.
-    pub(super) fn unthrottled<T>(&mut self, rate: u64, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        if self.throttle.is_none_or(|throttle| throttle >= rate) {
+    /// Runs `work` while the server may load this many pages per second. Only MySQL has a limit.
+    fn unthrottled<T>(&mut self, rate: u64, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        if self.family == Family::MariaDb || self.setting("innodb_io_capacity")? >= rate {
             return work(self);
         }
-        self.with_at_least("innodb_io_capacity_max", rate, |pool| {
-            pool.with_at_least("innodb_io_capacity", rate, work)
+        let maximum = self.setting("innodb_io_capacity_max")?.max(rate);
+        self.with_setting("innodb_io_capacity_max", maximum, |pool| {
+            pool.with_setting("innodb_io_capacity", rate, work)
         })
     }
 
-    fn with_at_least<T>(&mut self, variable: &str, value: u64, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        let _guard = SignalGuard::new()?;
-        let former = self
-            .session
-            .row(&format!("SELECT @@{variable} AS value"))?
-            .number(&["value"])?;
+    fn setting(&mut self, variable: &str) -> Result<u64> {
         self.session
-            .run(format!("SET GLOBAL {variable} = {}", value.max(former)))?;
+            .row(&format!("SELECT @@{variable} AS value"))?
+            .number(&["value"])
+    }
+
+    fn with_setting<T>(&mut self, variable: &str, value: u64, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let (_guard, former) = (SignalGuard::new()?, self.setting(variable)?);
+        self.session.run(format!("SET GLOBAL {variable} = {value}"))?;
         let result = work(self);
         self.session
             .run(format!("SET GLOBAL {variable} = {former}"))
