@@ -69,6 +69,7 @@ impl Warmup {
     pub(crate) fn load(&self, primary: &str) -> Result<Loaded> {
         let deadline = Deadline::after(self.timeout);
         let (_lock, mut pool) = (self.lock(deadline)?, Pool::open(&self.config, deadline)?);
+        pool.abort_load()?;
         let (before, mut missing_bytes) = (bytes_read(&mut pool.session)?, 0);
         for (index, tier) in PASSES.into_iter().enumerate() {
             let missing = match self.missing(&mut pool, primary, tier) {
@@ -82,27 +83,29 @@ impl Warmup {
                 break;
             }
         }
-        // The dump file lists only the last batch now. After a timeout, the server still writes it when its load ends.
-        let _ = pool.dump(Tier::All);
+        let _ = pool.finish();
         // InnoDB skips some pages without an error, such as the encrypted ones on MariaDB.
         let bytes = bytes_read(&mut pool.session)?.saturating_sub(before).min(missing_bytes);
         Ok(Loaded { bytes, missing_bytes })
     }
 
-    /// Slowly loads the hot pages alone.
+    /// The same slowly, and in one pass.
     pub(crate) fn load_in_background(&self, primary: &str) -> Result<()> {
         let deadline = Deadline::after(self.timeout);
         let mut pool = Pool::open(&self.config, deadline)?;
-        let missing = self
-            .lock(deadline)
-            .and_then(|_lock| self.missing(&mut pool, primary, Tier::Hot))?;
+        let lock = self.lock(deadline)?;
+        let mut missing = self.missing(&mut pool, primary, Tier::Hot)?;
+        let room = missing.len().max(pool.room_for(Tier::All)? as usize);
+        missing.extend(self.missing(&mut pool, primary, Tier::All)?);
+        missing.truncate(room);
+        drop(lock);
         for batch in missing.chunks(BACKGROUND_BATCH) {
             if deadline.expired() || !self.lock(deadline).and_then(|_lock| pool.load(batch))? {
                 break;
             }
             deadline.pause(BACKGROUND_PAUSE);
         }
-        let _ = self.lock(deadline).and_then(|_lock| pool.dump(Tier::All));
+        let _ = self.lock(deadline).and_then(|_lock| pool.finish());
         Ok(())
     }
 

@@ -21,6 +21,9 @@ const BATCH: usize = 32_768;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The status of a load has its time in whole seconds, so two loads may end with the same text.
 const STATUS_RESOLUTION: Duration = Duration::from_secs(1);
+/// How long a dump waits for the end of a load, and how long the last dump may take.
+const LOAD_END_TIMEOUT: Duration = Duration::from_secs(5);
+const FINAL_DUMP_TIMEOUT: Duration = Duration::from_secs(8);
 /// The share of a buffer pool that counts as hot.
 const HOT_PERCENT: u64 = 75;
 const SETTINGS: &str = "SELECT COALESCE(@@innodb_data_home_dir, '') AS home, @@innodb_buffer_pool_filename AS file, \
@@ -77,8 +80,25 @@ impl<'a> Pool<'a> {
             .number(&["Value"])
     }
 
-    /// Writes the dump file, which the server also loads at its next start. A load in progress delays this.
-    pub(super) fn dump(&mut self, tier: Tier) -> Result<()> {
+    /// Ends a load in progress. The one after a start may take many minutes on a busy MySQL server.
+    pub(super) fn abort_load(&mut self) -> Result<()> {
+        self.session.run("SET GLOBAL innodb_buffer_pool_load_abort = ON")
+    }
+
+    /// Replaces the last batch in the dump file, which the server loads at its next start.
+    pub(super) fn finish(&mut self) -> Result<()> {
+        self.deadline = Deadline::after(FINAL_DUMP_TIMEOUT);
+        self.abort_load()?;
+        self.dump(Tier::All)
+    }
+
+    fn dump(&mut self, tier: Tier) -> Result<()> {
+        // MySQL misses a request that arrives during a load.
+        self.deadline
+            .within(LOAD_END_TIMEOUT)
+            .poll("the end of InnoDB's buffer pool load", POLL_INTERVAL, || {
+                Ok((!is_loading(&self.load_status()?)).then_some(()))
+            })?;
         let percent = match (tier, self.family) {
             (Tier::All, _) => 100,
             (Tier::Hot, Family::MariaDb) => HOT_PERCENT,
@@ -153,7 +173,7 @@ impl<'a> Pool<'a> {
         }
     }
 
-    /// Runs `work` while the server may load this many pages per second. Only MySQL has a limit.
+    /// Runs `work` while the server may load this many pages per second. Current MariaDB releases have no limit.
     fn unthrottled<T>(&mut self, rate: u64, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         if self.family == Family::MariaDb || self.setting("innodb_io_capacity")? >= rate {
             return work(self);
@@ -174,9 +194,12 @@ impl<'a> Pool<'a> {
         let (_guard, former) = (SignalGuard::new()?, self.setting(variable)?);
         self.session.run(format!("SET GLOBAL {variable} = {value}"))?;
         let result = work(self);
-        self.session
-            .run(format!("SET GLOBAL {variable} = {former}"))
-            .and(result)
+        let restore = || format!("SET GLOBAL {variable} = {former}");
+        // Something may have killed the session meanwhile.
+        if self.session.run(restore()).is_err() {
+            connect::local_connection(self.config, self.config.hang_timeout)?.run(restore())?;
+        }
+        result
     }
 
     fn load_status(&mut self) -> Result<String> {
@@ -185,6 +208,10 @@ impl<'a> Pool<'a> {
             .row("SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_load_status'")?;
         Ok(row.text(&["Value"])?.to_owned())
     }
+}
+
+fn is_loading(status: &str) -> bool {
+    status.starts_with("Load") && !status.ends_with("not started")
 }
 
 /// Without undo logs and temporary tables, which have different contents on each node.
