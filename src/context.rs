@@ -285,19 +285,21 @@ impl ClusterContext {
         timeout.is_some_and(|timeout| !timeout.starts_with('0'))
     }
 
-    /// Waits until Pacemaker has nothing to do, or for `limit`. `crm_resource --wait` looks every two seconds only.
-    pub(crate) fn await_idle(&self, limit: Duration) {
-        let deadline = Deadline::after(limit);
+    /// Waits until Pacemaker has nothing to do, and returns false if `limit` comes first. `crm_resource --wait` looks every
+    /// two seconds only.
+    pub(crate) fn await_idle(&self, limit: Duration) -> bool {
         // For this long after a change, Pacemaker still reports that it is idle.
         let delay = self.configuration.option("transition-delay").and_then(parse_time);
-        deadline.pause(delay.unwrap_or_default());
+        Deadline::after(limit).pause(delay.unwrap_or_default());
+        let deadline = Deadline::after(limit);
         let ask = |arguments: &[&str]| self.tools.command("crmadmin", arguments).output(deadline);
         let Ok(in_charge) = ask(&["--quiet", "--dc_lookup"]) else {
-            return;
+            return !deadline.expired();
         };
         while ask(&["--status", in_charge.trim()]).is_ok_and(|state| !state.contains("S_IDLE")) && !deadline.expired() {
             deadline.pause(Duration::from_millis(20));
         }
+        !deadline.expired()
     }
 
     /// The nodes that may run the database: all but those that a constraint keeps it away from. A single server has one place.

@@ -24,6 +24,7 @@ use crate::sys::deadline::Deadline;
 /// A failure is left alone for this long, while Pacemaker recovers from it.
 const RECOVERY: Duration = Duration::from_secs(6);
 const IDLE: Duration = Duration::from_secs(10);
+const IDLE_CHECK: Duration = Duration::from_secs(3);
 /// An entry in the history that is this much older than a failure has another cause.
 const RELATED_SECONDS: i64 = 60;
 
@@ -90,6 +91,10 @@ impl Failures {
                 .instance_on(id, node)
                 .is_some_and(|it| it.action.is_some());
             if !case.backoff.is_over() || is_busy {
+                continue;
+            }
+            // It would abort a slow failover too, which then begins anew. A start must be retried even during an outage.
+            if matches!(kind, Failed::Server { .. }) && !context.await_idle(IDLE_CHECK) {
                 continue;
             }
             case.is_retrying = true;

@@ -108,6 +108,11 @@ const CRASH: &[Step] = &[Shell(Successor, CRASH_WITH_TAIL), Expect(NewPrimary), 
 pub(super) const CRASH_AND_REJOIN: [Step; 2] = [In(Family::MariaDb, CRASH), In(Family::MySql, CRASH)];
 const TWO_CRASHES: Step = In(Family::MySql, &[CRASH_AND_REJOIN[1]; 2]);
 const FINE: Step = Expect(Prints(Successor, "baton status", &[both("exit status 0")]));
+/// Holds up this node's actions for longer than self-healing leaves a failure alone.
+const DELAY_NOTIFICATIONS: Words = both(
+    "crm_resource --fail --resource db --node {primary} && \
+     flock /run/baton/db.actions.lock sh -c 'sleep 28; crm_failcount --query --resource db --node {primary} | grep value=[1-9]'",
+);
 const REMOVE_ADDRESS: Words = both("ip address del $VIP/24 dev eth0");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
@@ -197,6 +202,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Whole),
             EARLY_FALLBACK,
         ],
+    },
+    Scenario {
+        name: "slow-failover-undisturbed",
+        story: "the primary's failure is not cleared while Pacemaker is still recovering from it",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 40,
+        script: &[Shell(Primary, DELAY_NOTIFICATIONS), Expect(APrimary), Expect(Whole)],
     },
     Scenario {
         name: "address-lost",
