@@ -84,6 +84,8 @@ pub(crate) trait ClusterState {
     fn connectivity(&self) -> Connectivity;
     /// How the nodes' speed affects this primary's fallback to asynchronous replication.
     fn fallback(&self, epoch: &Epoch) -> Fallback;
+    /// Judges the nodes' speed again if this monitor has taken long, as it does beside slow commits.
+    fn refresh_latency(&self) {}
 
     /// The nodes whose last monitor found hardly any free disk space.
     fn nodes_short_of_space(&self) -> Result<BTreeSet<String>>;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::mysql::state::{Bottleneck, Latency, Probe, Speed, Work};
 
+const RESOURCES: [Bottleneck; 3] = [Bottleneck::Cpu, Bottleneck::Disk, Bottleneck::Network];
 /// The periods by which a node's own probes, its replicas' acknowledgements, and its load are judged.
 pub(crate) const WINDOW_MS: u64 = 18_000;
 const ACK_WINDOW_MS: u64 = 12_000;
@@ -14,6 +15,8 @@ pub(crate) const SHORT_INTERVAL_MS: u64 = 100;
 pub(crate) const JITTER_MS: u64 = 300;
 /// One stall of 5 s, with the probes around it, does not count.
 const SINGLE_STALL_MS: u64 = 7_000;
+/// The probes of a primary go on while its replica stalls, so they show that time exactly.
+const SINGLE_ACK_STALL_MS: u64 = 5_000;
 /// Two such stalls, as at the beginning and the end of a snapshot, take less time and delay fewer probes than this.
 const TWO_STALLS_MS: u64 = 13_000;
 const TWO_STALLS_PROBES: usize = 10;
@@ -35,6 +38,8 @@ const BUSY_CPU: u64 = 400;
 pub(crate) struct Measurements<'a> {
     pub(crate) probes: &'a [Probe],
     pub(crate) max_probe: Duration,
+    /// Lower, because a query arrives at a random time, and so waits for only half of a CPU stall on average.
+    pub(crate) max_query: Duration,
     pub(crate) max_ack: Duration,
     pub(crate) cores: u64,
 }
@@ -76,7 +81,12 @@ impl Measurements<'_> {
             (Bottleneck::Network, None) if self.last(LOAD_WINDOW_MS).iter().all(|it| it.ping_us.is_none()) => 0,
             (Bottleneck::Network, None) => return LOST_PING_WEIGHT * probe.span_ms,
         };
-        if exceeds(micros, self.max_probe) {
+        let limit = if resource == Bottleneck::Cpu {
+            self.max_query
+        } else {
+            self.max_probe
+        };
+        if exceeds(micros, limit) {
             probe.span_ms.min(micros / 1000 + SHORT_INTERVAL_MS + JITTER_MS)
         } else {
             0
@@ -84,7 +94,7 @@ impl Measurements<'_> {
     }
 
     fn own_slow_ms(&self, probe: &Probe) -> u64 {
-        let all = [Bottleneck::Cpu, Bottleneck::Disk, Bottleneck::Network].map(|it| self.slow_ms(probe, it));
+        let all = RESOURCES.map(|it| self.slow_ms(probe, it));
         all.into_iter().max().unwrap_or_default()
     }
 
@@ -97,11 +107,11 @@ impl Measurements<'_> {
     }
 
     /// Whether much of the window was slow, even without its longest stall.
-    fn is_sustained(&self, window_ms: u64, slow_ms: impl Fn(&Probe) -> u64) -> bool {
+    fn is_sustained(&self, window_ms: u64, stall_ms: u64, slow_ms: impl Fn(&Probe) -> u64) -> bool {
         let probes = self.last(window_ms);
         let stalls = probes.split(|probe| slow_ms(probe) == 0);
         let stalls = Vec::from_iter(stalls.map(|stall| stall.iter().map(&slow_ms).sum::<u64>()));
-        let ignored = stalls.iter().max().map_or(0, |longest| SINGLE_STALL_MS.min(*longest));
+        let ignored = stalls.iter().max().map_or(0, |longest| stall_ms.min(*longest));
         100 * (stalls.iter().sum::<u64>() - ignored) >= SLOW_PERCENT * (span(probes).max(window_ms) - ignored)
     }
 
@@ -113,7 +123,7 @@ impl Measurements<'_> {
                 .filter(|ms| *ms > 0),
         );
         (delays.len() >= TWO_STALLS_PROBES || delays.iter().sum::<u64>() >= TWO_STALLS_MS)
-            && self.is_sustained(WINDOW_MS, |probe| self.own_slow_ms(probe))
+            && self.is_sustained(WINDOW_MS, SINGLE_STALL_MS, |probe| self.own_slow_ms(probe))
     }
 
     /// Whether this node itself was slow for much of this recent period.
@@ -139,16 +149,42 @@ impl Measurements<'_> {
         span(probes) >= LOAD_WINDOW_MS && slow < NORMAL_PERCENT / 2
     }
 
+    /// Short CPU stalls, as from its readers, make a replica a poor successor, but are no reason to do without it.
     pub(crate) fn of_replica(&self) -> Latency {
+        let mut latency = self.of_node();
+        if latency.speed != Speed::Normal && !self.without_short_stalls().is_slow() {
+            latency.speed = Speed::Unsteady;
+        }
+        latency
+    }
+
+    fn without_short_stalls(&self) -> Measurements<'_> {
+        Measurements {
+            max_query: self.max_probe,
+            ..*self
+        }
+    }
+
+    fn slow_percent(&self, resource: Bottleneck) -> u64 {
+        percent(self.last(WINDOW_MS), |probe| self.slow_ms(probe, resource))
+    }
+
+    fn bottleneck(&self) -> Bottleneck {
+        let [cpu, disk, network] = RESOURCES.map(|it| self.slow_percent(it));
+        // A lack of CPU delays the other probes too.
+        if cpu > disk.max(network) || self.without_short_stalls().slow_percent(Bottleneck::Cpu) >= NORMAL_PERCENT {
+            Bottleneck::Cpu
+        } else if network > disk {
+            Bottleneck::Network
+        } else {
+            Bottleneck::Disk
+        }
+    }
+
+    fn of_node(&self) -> Latency {
         let probes = self.last(WINDOW_MS);
-        let share = |resource| percent(probes, |probe| self.slow_ms(probe, resource));
         let speed = if self.is_slow() {
-            // A lack of CPU delays the other probes too.
-            Speed::Slow(match share(Bottleneck::Cpu) {
-                NORMAL_PERCENT.. => Bottleneck::Cpu,
-                _ if share(Bottleneck::Network) > share(Bottleneck::Disk) => Bottleneck::Network,
-                _ => Bottleneck::Disk,
-            })
+            Speed::Slow(self.bottleneck())
         } else if span(probes) >= LOAD_WINDOW_MS && percent(probes, |probe| self.own_slow_ms(probe)) < NORMAL_PERCENT {
             Speed::Normal
         } else {
@@ -166,7 +202,7 @@ impl Measurements<'_> {
 
     /// `usual` is this primary's load when it was last usual.
     pub(crate) fn of_primary(&self, usual: Work) -> Latency {
-        let mut latency = self.of_replica();
+        let mut latency = self.of_node();
         let waits = Vec::from_iter(
             self.last(LOAD_WINDOW_MS)
                 .iter()
@@ -234,7 +270,7 @@ impl Measurements<'_> {
             .iter()
             .filter(|probe| probe.work.commits > 0 && self.ack_slow_ms(probe) > 0);
         let own = percent(probes, |probe| self.own_slow_ms(probe));
-        self.is_sustained(ACK_WINDOW_MS, |probe| self.ack_slow_ms(probe))
+        self.is_sustained(ACK_WINDOW_MS, SINGLE_ACK_STALL_MS, |probe| self.ack_slow_ms(probe))
             && late.count() >= 3
             && 2 * own <= percent(probes, |probe| self.ack_slow_ms(probe))
             && percent(probes, |probe| self.slow_ms(probe, Bottleneck::Network)) < NORMAL_PERCENT / 2

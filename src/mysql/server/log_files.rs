@@ -28,6 +28,12 @@ pub(crate) fn end(base: &Path) -> Result<Option<LogEnd>> {
     list(base)?.last().map_or(Ok(None), |path| end_of(path))
 }
 
+/// The same without listing the directory, which may have thousands of entries.
+pub(crate) fn end_unless_rotated(last: &LogFile) -> Option<LogEnd> {
+    let next = last.path.with_extension(format!("{:06}", last.number + 1));
+    if next.exists() { None } else { end_of(&last.path).ok()? }
+}
+
 /// The file that now has the path of `noted`.
 pub(crate) fn current(noted: &LogFile) -> Result<Option<LogFile>> {
     Ok(end_of(&noted.path)?.map(|end| end.file))

@@ -20,9 +20,8 @@ use crate::sys::process::Process;
 use crate::sys::{clock, files, ping, random, usage};
 
 const INTERVAL_MS: u64 = 1000;
-/// A probe that takes longer, or so much waiting for acknowledgements, shortens the next intervals.
-const NOTABLE_US: u64 = 30_000;
-const NOTABLE_ACK_PERCENT: u64 = 25;
+/// A probe or an acknowledgement that takes longer shortens the next intervals.
+const NOTABLE_US: u64 = 20_000;
 const SHORT_INTERVALS: usize = 25;
 /// A waiting commit is timed in so many steps, up to `max_ack_latency` or this time.
 const ACK_STEPS: u32 = 3;
@@ -102,7 +101,7 @@ fn is_slow(probe: &Probe) -> bool {
 }
 
 fn is_notable(probe: &Probe) -> bool {
-    is_slow(probe) || 100 * probe.ack_total_ms > NOTABLE_ACK_PERCENT * probe.span_ms
+    is_slow(probe) || probe.ack_us > NOTABLE_US
 }
 
 fn scratch_file(directory: &Path) -> Option<File> {
@@ -173,7 +172,13 @@ impl Prober {
                 self.acks.wait_us.saturating_sub(earlier.wait_us),
             )
         };
-        probe.ack_total_ms = probe.ack_us.max(wait_us) / 1000;
+        // A timed wait is a sample, and stands for a short interval.
+        let sampled_ms = if probe.ack_us > 0 {
+            probe.span_ms.min(SHORT_INTERVAL_MS + JITTER_MS)
+        } else {
+            0
+        };
+        probe.ack_total_ms = sampled_ms.max(wait_us / 1000);
         probe.ack_us = probe.ack_us.max(wait_us / waits.max(1));
         Some(probe)
     }
@@ -226,28 +231,33 @@ impl Prober {
         }
         // A server that is slow itself also reads its acknowledgements late.
         if self.acks.is_waiting && probe.query_us <= NOTABLE_US {
-            probe.ack_us = micros(self.time_waiting_commit(session)?);
+            self.time_waiting_commit(session, probe)?;
         }
         Ok(())
     }
 
-    /// For how long, at least, no acknowledgement arrives from now on. The server's mean does not show a replica that stalls most
+    /// Measures for how long, at least, no acknowledgement arrives. The server's mean does not show a replica that stalls most
     /// of the time: each stall counts once, beside all the quick commits that follow it.
-    fn time_waiting_commit(&mut self, session: &mut Connection) -> Result<Duration> {
+    fn time_waiting_commit(&mut self, session: &mut Connection, probe: &mut Probe) -> Result<()> {
         let limit = self.config.max_ack_latency.unwrap_or(MAX_ACK_LATENCY.recommended);
         let step = limit.min(LONGEST_TIMED_WAIT) / ACK_STEPS;
         let (began, commits) = (Instant::now(), self.acks.commits);
-        let mut waited = Duration::ZERO;
         for _ in 0..ACK_STEPS {
+            let due = Instant::now() + step;
             Deadline::after(step).pause(step);
+            // A stall of this node is not the replica's.
+            if micros(due.elapsed()) > NOTABLE_US {
+                probe.query_us += micros(due.elapsed());
+                break;
+            }
             let elapsed = began.elapsed();
             self.acks = probe::ack_counters(session)?;
             if !self.acks.is_waiting || self.acks.commits != commits {
                 break;
             }
-            waited = elapsed;
+            probe.ack_us = micros(elapsed);
         }
-        Ok(waited)
+        Ok(())
     }
 
     fn count_work(&mut self) -> Work {
@@ -263,7 +273,11 @@ impl Prober {
     }
 
     fn binlog_growth(&mut self) -> Option<u64> {
-        let end = log_files::end(&self.binlog_base).ok()??;
+        let end = self
+            .binlog_end
+            .as_ref()
+            .and_then(|earlier| log_files::end_unless_rotated(&earlier.file));
+        let end = end.or_else(|| log_files::end(&self.binlog_base).ok()?)?;
         let earlier = self.binlog_end.replace(end.clone())?;
         let rotated = if end.file == earlier.file {
             0

@@ -252,6 +252,7 @@ fn check_acknowledgements(resource: &Resource<'_>, record: &Record, seen: Seen) 
     };
     let checked = match record.role {
         Role::Primary if !server.read_only => {
+            resource.cluster.refresh_latency();
             note_risk(resource, record, server).and_then(|()| ackers::check(resource, server, &BTreeSet::new()))
         }
         Role::Replica if server.read_only && server.link.is_some() => {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::attributes::needing_repair;
+use super::slowness::MAX_VERDICT_AGE;
 use super::{EpochRead, Host};
 use crate::cluster::store::unreadable_option;
 use crate::cluster::{Cluster, Running};
@@ -206,6 +207,14 @@ impl ClusterState for Host<'_> {
 
     fn fallback(&self, epoch: &Epoch) -> Fallback {
         self.fallback_for(epoch).unwrap_or_default()
+    }
+
+    fn refresh_latency(&self) {
+        if self.context.deadline.age() >= MAX_VERDICT_AGE
+            && let Err(error) = self.check_latency()
+        {
+            log::debug(&format!("cannot check the latency: {error}"));
+        }
     }
 
     fn nodes_short_of_space(&self) -> Result<BTreeSet<String>> {

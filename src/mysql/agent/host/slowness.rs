@@ -23,6 +23,7 @@ use crate::sys::{clock, process};
 const NAME: &str = "latency";
 /// How often new figures are published while the verdict stays the same. Pacemaker logs each change.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
+pub(super) const MAX_VERDICT_AGE: Duration = Duration::from_millis(500);
 /// Slow acknowledgements have lasted about this long when they are detected.
 const DETECTION: Duration = Duration::from_secs(8);
 /// A primary that was slow in this recent period postpones its fallback.
@@ -44,9 +45,11 @@ impl Host<'_> {
     }
 
     pub(super) fn measurements<'p>(&self, probes: &'p [Probe]) -> Measurements<'p> {
+        let max_probe = self.config.max_probe_latency.unwrap_or(MAX_PROBE_LATENCY.recommended);
         Measurements {
             probes,
-            max_probe: self.config.max_probe_latency.unwrap_or(MAX_PROBE_LATENCY.recommended),
+            max_probe,
+            max_query: max_probe / 2,
             max_ack: self.config.max_ack_latency.unwrap_or(MAX_ACK_LATENCY.recommended),
             cores: std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64),
         }

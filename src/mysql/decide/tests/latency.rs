@@ -36,6 +36,7 @@ fn after(seconds: u64, change: impl Fn(u64, &mut Probe)) -> Latency {
     Measurements {
         probes: &probes,
         max_probe,
+        max_query: max_probe / 2,
         max_ack,
         cores: 4,
     }
@@ -44,7 +45,7 @@ fn after(seconds: u64, change: impl Fn(u64, &mut Probe)) -> Latency {
 
 #[test]
 fn lasting_slow_acknowledgements_blame_the_replica() {
-    assert!(after(9, |_, probe| probe.ack_us = 100_000).has_slow_replica);
+    assert!(after(8, |_, probe| probe.ack_us = 100_000).has_slow_replica);
     assert!(after(10, |index, probe| probe.ack_us = 250_000 * (index % 2)).has_slow_replica);
 }
 
@@ -72,6 +73,8 @@ fn a_primary_fails_when_it_gets_less_of_a_resource() {
         after(12, |_, probe| probe.query_us = 90_000).speed,
         Speed::Failing(Bottleneck::Cpu)
     );
+    let throttled = after(15, |index, probe| probe.query_us = 40_000 * (index % 2));
+    assert_eq!(throttled.speed, Speed::Failing(Bottleneck::Cpu));
     assert_eq!(
         after(12, |_, probe| probe.write_us = 90_000).speed,
         Speed::Failing(Bottleneck::Disk)
@@ -90,6 +93,9 @@ fn overload_a_stall_and_a_bad_gateway_are_no_failure() {
             (probe.write_us, probe.work.disk_bytes) = (900_000, 3 << 20)
         }),
         after(60, |_, probe| (probe.write_us, probe.work.commits) = (90_000, 100)),
+        after(60, |_, probe| {
+            (probe.query_us, probe.write_us, probe.work.disk_bytes) = (40_000, 900_000, 3 << 20)
+        }),
         after(8, |_, probe| probe.query_us = 250_000),
         after(60, |_, probe| probe.ping_us = None),
         after(60, |_, probe| probe.ping_us = Some(150_000)),
@@ -111,6 +117,7 @@ fn two_stalls_in_a_row_are_no_failure_but_three_are() {
         Measurements {
             probes,
             max_probe: Duration::from_millis(50),
+            max_query: Duration::from_millis(25),
             max_ack: Duration::from_millis(75),
             cores: 4,
         }
