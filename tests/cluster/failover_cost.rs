@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use lab::Fault::Kill;
+use lab::contents::Scope;
 use lab::family::{Family, both};
 use lab::screen::Screen;
 use lab::writer::Pace;
@@ -12,6 +13,7 @@ use crate::fixture::Fixture;
 use crate::options::Options;
 use crate::production::{FAILOVER_IS_SAFE, stage};
 use crate::report::Report;
+use crate::restores::BACKUP;
 use crate::scenarios::{self, Scenario};
 use crate::script::Expect::{APrimary, CaughtUp};
 use crate::script::Step::{self, CleanUp, Expect, Hit, Measure, Pause, Resume, Shell, Write};
@@ -21,6 +23,8 @@ use crate::script::Who::{Primary, Replica};
 pub(crate) const BASELINE: Duration = Duration::from_secs(12);
 const RECOVERED: Duration = Duration::from_secs(5);
 const LAST_STARTUP: &str = "sed -n 's/.*phase server ready: took //p' /var/log/pacemaker/pacemaker.log | tail -1";
+const REACTIONS: &str =
+    "grep -E 'commits stop waiting for them|can take over: killing' /var/log/pacemaker/pacemaker.log | wc -l";
 
 static CRASH: Scenario = stage(
     "crash",
@@ -87,6 +91,12 @@ fn last_startup(lab: &Lab, node: Node) -> Result<f64> {
     Ok(if text.contains("ms") { number / 1000.0 } else { number })
 }
 
+/// How often any node has reacted to slowness.
+fn reactions(lab: &Lab) -> Result<f64> {
+    let count = |node| Ok(lab.shell(node, REACTIONS)?.trim().parse().unwrap_or(f64::NAN));
+    lab.nodes().map(count).sum()
+}
+
 fn default_lines(lab: &Lab) -> Result<Vec<&'static Scenario>> {
     if lab.shape().nodes > 2 {
         return Ok(vec![
@@ -102,7 +112,11 @@ fn default_lines(lab: &Lab) -> Result<Vec<&'static Scenario>> {
         "crash-after-keyless-update",
     ];
     names.extend((lab.family() == Family::MySql).then_some("crash-with-tail"));
-    names.into_iter().map(scenarios::named).chain([Ok(&ALTER)]).collect()
+    names
+        .into_iter()
+        .map(scenarios::named)
+        .chain([Ok(&ALTER), Ok(&BACKUP)])
+        .collect()
 }
 
 /// A rate of commits needs more time before and after the fault than a test does.
@@ -129,11 +143,14 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool>
     };
     let mut fixture = Fixture::in_production(screen, lab, options.workload(lab))?;
     fixture.pace = Pace::Timing;
+    // Comparing gigabytes takes minutes, so that happens once, at the end.
+    fixture.scope = Scope::Schema("app");
     let (mut has_passed, mut plain_crash) = (true, 0.0);
     for scenario in lines
         .into_iter()
         .flat_map(|it| std::iter::repeat_n(it, options.repeat.into()))
     {
+        let earlier_reactions = reactions(lab)?;
         let report = play(&mut fixture, scenario.name, with_time_to_count(scenario))?;
         let (first, last) = (report.reign[0], report.reign[report.reign.len() - 1]);
         let seconds = |time: Option<Duration>| time.map_or(f64::INFINITY, |time| time.as_secs_f64());
@@ -145,6 +162,7 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool>
             "slow-replica" => ("seconds to 80% of the commits", seconds(report.recovery()), 15.0),
             "slow-primary" => ("seconds to 80% of the commits", seconds(report.recovery()), 30.0),
             "switchover-to-cold-replica" => ("pages read", pages("warm")?, pages("cold")? / 10.0),
+            "production-backup" => ("reactions to slowness", reactions(lab)? - earlier_reactions, 0.0),
             "crash-with-tail" => {
                 let unprotected = report.measured.end - report.measured.start;
                 (
@@ -165,13 +183,20 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool>
         if scenario.name == CRASH.name {
             plain_crash = value;
         }
-        let verdict = if value <= limit { "ok" } else { "MISSED" };
+        let is_met = value <= limit;
+        let verdict = if is_met { "ok" } else { "MISSED" };
         screen.say(&format!(
             "{} ({}): {value:.1} {what}, at most {limit:.1}: {verdict}",
             scenario.name,
             report.reign()
         ));
-        has_passed &= value <= limit;
+        if !is_met {
+            screen.say(&report.told(screen));
+            has_passed = false;
+        }
     }
+    fixture.scope = Scope::Server;
+    play(&mut fixture, "final-comparison", Vec::new())?;
+    screen.say("all nodes have the same data");
     Ok(has_passed)
 }

@@ -58,6 +58,8 @@ pub(crate) struct Fixture<'a> {
     pub(crate) heals_itself: bool,
     /// The production workload, if the cluster has it. Its clients run in every scenario, beside the counting ones.
     pub(crate) application: Option<Application>,
+    /// What is compared after each scenario with that workload.
+    pub(crate) scope: Scope,
 }
 
 impl<'a> Fixture<'a> {
@@ -136,6 +138,7 @@ impl<'a> Fixture<'a> {
             primary: None,
             heals_itself: lab.shell(Node::FIRST, HEALS_ITSELF).is_ok(),
             application: None,
+            scope: Scope::Server,
         };
         let primary = fixture.whole()?;
         let last: u32 = sql::ask(&mut sql::visit(lab, primary, Account::App)?, primary, LAST_WRITER)?;
@@ -169,7 +172,7 @@ impl<'a> Fixture<'a> {
             return verify::catch_up(self.lab, Scope::Schema("app"), limit);
         };
         self.await_idle_workload(limit)?;
-        verify::catch_up(self.lab, Scope::Server, limit)?;
+        verify::catch_up(self.lab, self.scope, limit)?;
         application.check(&mut sql::visit(self.lab, Node::FIRST, Account::Store)?)
     }
 
@@ -258,8 +261,8 @@ impl<'a> Fixture<'a> {
             timed: outcome.timed,
             predictions_confirmed: outcome.predictions_confirmed,
         };
-        // The demo shows every timeline.
-        if self.pace == Pace::SteadyLoad || !report.broken().is_empty() {
+        // The demo shows every timeline, and a benchmark that of a missed target.
+        if matches!(self.pace, Pace::SteadyLoad | Pace::Timing) || !report.broken().is_empty() {
             let (entries, unread) = timeline::gather(self.lab, mark);
             report.entries.extend(entries);
             report.problems.extend(unread);

@@ -32,7 +32,7 @@ const FAULTS: [Slowness; 16] = [
     Bandwidth(500),
     Bandwidth(100),
 ];
-const FAULT_SECONDS: u64 = 40;
+const REACTION_SECONDS: u64 = 30;
 /// Clients starve if they get less than this share of their commits at the end of a fault.
 const STARVING: f64 = 0.33;
 const END: Duration = Duration::from_secs(10);
@@ -55,7 +55,10 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, only: &[String]) -> Result<bool> {
             ALL_ARE_FAST,
             Measure,
             Slow(who, fault),
-            Write(FAULT_SECONDS),
+            Write(REACTION_SECONDS),
+            // A failover that has begun must also end on the slow machine.
+            Expect(APrimary),
+            Write(END.as_secs()),
         ];
         // A node that was fenced must be back first.
         let is_up = Expect(Prints(
