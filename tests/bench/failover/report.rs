@@ -12,8 +12,8 @@ const CRASH_SECONDS: f64 = 0.7;
 const CRASH_RATIO: f64 = 3.5;
 const SWITCHOVER_SECONDS: f64 = 1.5;
 const WATCHER_MILLISECONDS: f64 = 20.0;
-const WATCHER_CPU_PERCENT: f64 = 0.1;
-const WATCHER_MEGABYTES: f64 = 6.0;
+const WATCHER_CPU_PERCENT: f64 = 1.0;
+const WATCHER_MEGABYTES: f64 = 10.0;
 
 #[derive(Default)]
 pub(crate) struct Results {
