@@ -184,6 +184,10 @@ impl Run<'_> {
     fn catches_up(&self, expect: Expect, node: Node) -> Result<()> {
         let (lab, account) = (self.fixture.lab, Account::Administrator);
         let (primary, family) = (self.cast.now(), self.fixture.lab.family());
+        // It has won a failover meanwhile. MariaDB cannot wait for a server's own transactions.
+        if node == primary {
+            return Ok(());
+        }
         let mut connection = sql::visit(lab, primary, account)?;
         let position: String = sql::ask(&mut connection, primary, POSITION.of(family))?;
         self.await_that(expect, || {
