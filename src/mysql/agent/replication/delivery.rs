@@ -79,14 +79,16 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
     if !is_waiting || lasts.is_zero() {
         return Ok(false);
     }
-    if lasts < POSTPONEMENT && semi_sync.clients >= waits && resource.cluster.fallback(epoch) == Fallback::Postponed {
+    let connectivity = resource.cluster.connectivity();
+    // A primary that is being cut off would wait for each replica in every monitor, and give up its role that much later.
+    let may_ask_replicas = semi_sync.clients >= waits && !connectivity.has_better_peer();
+    if lasts < POSTPONEMENT && may_ask_replicas && resource.cluster.fallback(epoch) == Fallback::Postponed {
         // This primary's own slowness does not explain a replica that hangs.
         let found = deliveries(resource, epoch, &server.binlog_position, ASK_READY);
         if found.len() - count(&found, Delivery::Unreachable) >= waits {
             return Ok(false);
         }
     }
-    let connectivity = resource.cluster.connectivity();
     if lasts.saturating_add(TIMER_JITTER) >= connectivity.alone_after(resource.config.policy.alone_after) {
         log::warning(&format!(
             "commits have had no semi-sync acknowledgement for {:.1} s",
@@ -94,8 +96,7 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
         ));
         return Ok(true);
     }
-    // A primary that is being cut off would wait for each replica in every monitor, and give up its role that much later.
-    if semi_sync.clients < waits || connectivity.has_better_peer() {
+    if !may_ask_replicas {
         return Ok(false);
     }
     let found = deliveries(resource, epoch, &server.binlog_position, ASK);
