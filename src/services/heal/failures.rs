@@ -93,7 +93,7 @@ impl Failures {
             if !case.backoff.is_over() || is_busy {
                 continue;
             }
-            // It would abort a slow failover too, which then begins anew. A start must be retried even during an outage.
+            // It would abort a slow failover too, which then restarts. A start must be retried even during an outage.
             if matches!(kind, Failed::Server { .. }) && !context.await_idle(IDLE_CHECK) {
                 continue;
             }
