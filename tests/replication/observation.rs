@@ -3,6 +3,8 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::process::{Child, Command, Stdio};
+use std::thread;
+use std::time::Duration;
 
 use mysql::prelude::Queryable;
 use serde_json::Value;
@@ -100,6 +102,7 @@ fn every_reading_follows_the_server() {
     check(&observer, settings);
     check(&observer, positions);
     check(&observer, applier);
+    check(&observer, lock_while_receiving);
     check(&observer, filters);
     check(&observer, relay_log);
     check(&observer, semi_sync);
@@ -175,6 +178,25 @@ fn applier(it: &Observer) {
     assert_eq!(it.read(N2)["link"]["applier_error"]["code"], 1062);
     write_unlogged(lab, N2, "DELETE FROM app.t WHERE id=4");
     it.changes(N2, "/link/applier_error", || lab.start_applier(N2));
+}
+
+/// MySQL's receiver and coordinator save their positions in InnoDB transactions, which must not count as the applier's progress.
+fn lock_while_receiving(it: &Observer) {
+    let lab = &it.lab;
+    lab.same_rows(&[N1, N2]);
+    let reader = lab.sql(N2, "SET GLOBAL sync_master_info=1; LOCK TABLES app.t READ");
+    let update = "UPDATE app.t SET v=v+1";
+    let mut writer = it.changes(N2, "/applier_lock", || lab.sql(N1, update));
+    let transaction = format!("BEGIN; {}COMMIT", format!("{update}; ").repeat(200));
+    for _ in 0..10 {
+        // InnoDB refreshes its list of transactions only after nobody has read it for 100 ms.
+        thread::sleep(Duration::from_millis(110));
+        writer.query_drop(&transaction).unwrap();
+        assert_eq!(it.read(N2)["applier_lock"], "Waiting for table metadata lock");
+    }
+    drop(reader);
+    lab.sql(N2, "SET GLOBAL sync_master_info=DEFAULT");
+    lab.same_rows(&[N1, N2, N3]);
 }
 
 fn filters(it: &Observer) {

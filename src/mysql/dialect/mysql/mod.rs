@@ -38,10 +38,12 @@ const STARTED: &str = "SELECT CAST(UNIX_TIMESTAMP() - VARIABLE_VALUE AS UNSIGNED
 /// Counts the statements that may delete received transactions. The Performance Schema does not have these counters.
 const DELETIONS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_reset', 'Com_change_replication_source')";
 
-/// Selects the applier and its workers from the process list; also the receiver, which has no transactions. In a trigger, a
-/// worker is listed as the definer.
-const APPLIERS: &str = "USER = 'system user' OR ID IN (SELECT PROCESSLIST_ID FROM performance_schema.threads \
-    WHERE NAME IN ('thread/sql/replica_worker', 'thread/sql/slave_worker'))";
+/// Selects the threads that apply transactions: the workers, whose name sorts last, or else the SQL thread. In a trigger, they are
+/// listed as the definer. The receiver and the coordinator count only while they wait for a lock, because their transactions just
+/// save positions. Without the Performance Schema, all replication threads count.
+const APPLIERS: &str = "ID IN (SELECT PROCESSLIST_ID FROM performance_schema.threads WHERE NAME = \
+    (SELECT MAX(NAME) FROM performance_schema.threads WHERE NAME REGEXP '^thread/sql/(replica|slave)_(sql|worker)$')) \
+    OR (USER = 'system user' AND (STATE LIKE 'Waiting%lock' OR NOT @@performance_schema))";
 
 /// The applier's coordinator. It has the second name under `terminology_use_previous`.
 const COORDINATOR: &str = "SELECT PROCESSLIST_ID AS id FROM performance_schema.threads \
