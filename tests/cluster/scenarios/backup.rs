@@ -77,7 +77,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "restored-after-failback",
         story: "a rebuilt node is promoted again before another one has committed anything, and its next transactions are restored",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 5,
         script: &[
             CleanUp,

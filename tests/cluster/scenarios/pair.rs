@@ -228,7 +228,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-confirmed-off",
         story: "the primary loses power while no device can prove that, and an administrator vouches for it",
-        runs: &[test(MARIADB, 2)],
+        runs: &[release(MARIADB, 2)],
         bound: 5,
         script: &[
             Cluster("crm_resource --resource fence --meta --set-parameter target-role --parameter-value Stopped"),

@@ -49,7 +49,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[ROWS_COMPARED, DIFFERING_DONOR];
 const ROWS_COMPARED: Scenario = Scenario {
     name: "rows-compared",
     story: "baton verify finds equal rows under load, and then the changes that a replica has made without a binary log",
-    runs: &[test(MARIADB, 2), test(MYSQL_9, 2), release(MYSQL_9, 3)],
+    runs: &[test(MARIADB, 2), release(MYSQL_9, 2), release(MYSQL_9, 3)],
     bound: 5,
     script: &[
         CleanUp,
