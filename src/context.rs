@@ -106,17 +106,11 @@ impl ClusterContext {
     }
 
     /// What Pacemaker says.
-    ///
-    /// # Errors
-    /// When it does not answer on this node.
     pub(crate) fn status(&self) -> Result<&Status> {
         self.cluster.as_ref().map_err(|error| Error::State(error.to_string()))
     }
 
     /// Looks again at what Pacemaker says.
-    ///
-    /// # Errors
-    /// When it does not answer.
     pub(crate) fn refresh(&mut self) -> Result<()> {
         self.tools = self.tools.with(Deadline::after(TOOL_TIMEOUT));
         self.configuration = Configuration::ask(&self.tools)?;
@@ -235,18 +229,12 @@ impl ClusterContext {
     }
 
     /// Sets a promotion score, until the node's agent sets its own again.
-    ///
-    /// # Errors
-    /// When the cluster does not take the change.
     pub(crate) fn set_score(&self, node: &str, score: &str) -> Result<()> {
         let name = format!("master-{}", self.resource.id);
         self.change().set_transient(node, &name, score)
     }
 
     /// Makes Pacemaker probe a node, whose agent then answers the requests of other nodes.
-    ///
-    /// # Errors
-    /// When Pacemaker refuses.
     pub(crate) fn probe(&self, node: &str) -> Result<()> {
         // In the middle of a notification there, Pacemaker forgets that action, and sleeps for a second.
         self.await_idle(Duration::from_secs(3));
@@ -285,9 +273,6 @@ impl ClusterContext {
     }
 
     /// Asks the servers of all nodes that may be up.
-    ///
-    /// # Errors
-    /// When the resource's parameters are not valid.
     pub(crate) fn overview(&self) -> Result<Overview> {
         let may_answer = |name: &String| match &self.cluster {
             Ok(status) => status.node(name).is_none_or(|node| node.online || node.unclean),

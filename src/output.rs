@@ -219,9 +219,6 @@ pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
 }
 
 /// Asks for yes or no.
-///
-/// # Errors
-/// Like [`confirm`].
 pub(crate) fn agrees(question: &str) -> Result<bool> {
     let answer = ask(&format!("{question} [y/N] "), "--yes")?.to_ascii_lowercase();
     Ok(["y", "yes"].contains(&answer.as_str()))

@@ -58,9 +58,6 @@ impl Element {
     }
 
     /// The root element of a document.
-    ///
-    /// # Errors
-    /// Where the document is not XML, in the words of the parser.
     pub(crate) fn parse(xml: &str) -> Result<Element, String> {
         let mut reader = Reader::from_str(xml);
         // The elements that are open, in a document node.

@@ -64,9 +64,6 @@ impl Resource {
     }
 
     /// What an action of this resource on `node` would know, with `limit` as its time.
-    ///
-    /// # Errors
-    /// Like [`Context::new`].
     pub(crate) fn context(&self, node: &str, limit: Duration, params: &'static [Param]) -> Result<Context> {
         let parameters = self.parameters.iter();
         let parameters = parameters.map(|(name, value)| (format!("OCF_RESKEY_{name}"), value.clone()));
@@ -91,8 +88,6 @@ impl Resource {
 pub(crate) type Constraint = Element;
 
 impl Configuration {
-    /// # Errors
-    /// When Pacemaker does not answer.
     pub(crate) fn ask(tools: &Tools) -> Result<Configuration> {
         let xml = tools.command("cibadmin", &["--query"]).output(tools.limit())?;
         Configuration::parse(&xml, "cibadmin --query")

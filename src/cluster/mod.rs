@@ -151,9 +151,6 @@ impl Cluster {
     }
 
     /// A cluster option as another node has it.
-    ///
-    /// # Errors
-    /// When that node does not answer.
     pub(crate) fn property_on(&self, node: &str, name: &str) -> Result<Option<String>> {
         let xpath = format!("//cluster_property_set[@id='{PROPERTY_SET}']/nvpair[@name='{name}']");
         let tool = self.tool(

@@ -99,8 +99,6 @@ pub(crate) enum FenceResult {
 }
 
 impl Status {
-    /// # Errors
-    /// When Pacemaker does not answer.
     pub(crate) fn ask(tools: &Tools) -> Result<Status> {
         let xml = tools
             .command("crm_mon", &["--one-shot", "--output-as=xml"])

@@ -15,8 +15,6 @@ pub(crate) struct Totem {
 }
 
 impl Totem {
-    /// # Errors
-    /// When Corosync does not answer.
     pub(crate) fn ask(tools: &Tools) -> Result<Totem> {
         let command = tools.command("corosync-cmapctl", &["-g", TOKEN, CONSENSUS]);
         let text = command.output(tools.limit())?;

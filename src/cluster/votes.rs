@@ -22,8 +22,6 @@ pub(crate) struct Votes {
 }
 
 impl Votes {
-    /// # Errors
-    /// When corosync does not answer.
     pub(crate) fn ask(tools: &Tools) -> Result<Votes> {
         // Its exit status says whether there is quorum.
         let output = tools.command("corosync-quorumtool", &["-s"]).run(tools.limit())?;

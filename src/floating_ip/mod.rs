@@ -42,26 +42,17 @@ pub(crate) use relay::Relay;
 pub(crate) use routed::default_interface;
 
 /// The addresses of this machine in the family of `like`, each with the length of its network.
-///
-/// # Errors
-/// When the kernel does not say.
 pub(crate) fn present(like: IpAddr) -> Result<Vec<(IpAddr, u8)>> {
     let entries = addresses::all(&mut Netlink::open()?, like)?.into_iter();
     Ok(entries.map(|entry| (entry.address.ip, entry.address.prefix)).collect())
 }
 
 /// The index of the interface that has this address; none if it is not on this machine.
-///
-/// # Errors
-/// When the kernel does not say.
 pub(crate) fn link_of(ip: IpAddr) -> Result<Option<u32>> {
     Ok(monitor::copies(ip)?.first().map(|copy| copy.link))
 }
 
 /// The gateway of the default route, preferably for IPv4. A link-local one is of no use without its interface.
-///
-/// # Errors
-/// When the kernel does not say.
 pub(crate) fn default_gateway() -> Result<Option<IpAddr>> {
     let mut netlink = Netlink::open()?;
     let mut gateways = Vec::new();

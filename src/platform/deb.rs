@@ -46,9 +46,6 @@ pub(crate) struct Package {
 
 impl Package {
     /// None if the running binary is not that of an installed package. Files that dpkg's `path-exclude` has omitted are left out.
-    ///
-    /// # Errors
-    /// When the package's files cannot be read.
     pub(crate) fn installed() -> Result<Option<Package>> {
         let Some(version) = running_version()? else {
             return Ok(None);
@@ -87,9 +84,6 @@ impl Package {
     }
 
     /// Installs the package with the running binary, over any unpackaged copy. Does nothing if that is installed already.
-    ///
-    /// # Errors
-    /// When the package cannot be built, or apt refuses it.
     pub(crate) fn install(&self) -> Result<()> {
         if running_version()?.as_deref() == Some(self.version()) {
             return Ok(());

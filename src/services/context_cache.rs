@@ -17,9 +17,6 @@ pub(crate) struct ContextCache {
 
 impl ContextCache {
     /// Runs only `cibadmin` while the CIB is unchanged.
-    ///
-    /// # Errors
-    /// Like [`ClusterContext::find`].
     pub(crate) fn current(&mut self, resource: &str) -> Result<&mut ClusterContext> {
         if let Some(mut context) = self.context.take()
             && self.is_consistent

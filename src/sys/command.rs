@@ -102,9 +102,6 @@ impl Command {
     }
 
     /// The same with an input.
-    ///
-    /// # Errors
-    /// Like [`Command::run`].
     pub(crate) fn run_with(&self, input: &[u8], deadline: Deadline) -> Result<Output> {
         let stdin = if input.is_empty() {
             Stdio::null()
@@ -220,9 +217,6 @@ impl Command {
     }
 
     /// Runs the program on this terminal, for somebody who talks to it and ends it.
-    ///
-    /// # Errors
-    /// When it cannot be started.
     pub(crate) fn run_here(&self) -> Result<ExitStatus> {
         self.prepared().status().map_err(|error| self.not_started(&error))
     }

@@ -77,9 +77,6 @@ impl Deadline {
 
     /// Like [`Deadline::poll`], for a `look` that starts several programs. The pauses grow with its duration, so that it leaves a
     /// busy machine's CPU to the work that it waits for.
-    ///
-    /// # Errors
-    /// As for [`Deadline::poll`].
     pub(crate) fn poll_expensive<T>(self, waiting_for: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
         const MIN_PAUSE: Duration = Duration::from_millis(200);
         const MAX_PAUSE: Duration = Duration::from_millis(1500);

@@ -95,8 +95,6 @@ struct Pending<T> {
 }
 
 impl<T: Send + 'static> Listener<T> {
-    /// # Errors
-    /// When the port is in use.
     pub(crate) fn open() -> Result<Listener<T>> {
         // Where there is no IPv6, the other one.
         let socket = TcpListener::bind((Ipv6Addr::UNSPECIFIED, PORT));

@@ -16,9 +16,6 @@ const WAIT: Duration = Duration::from_millis(250);
 pub(crate) const LIMIT: Duration = WAIT.saturating_mul(REQUESTS);
 
 /// Whether a host answers within a second. One to which there is no route does not.
-///
-/// # Errors
-/// When this process may not open a raw socket.
 pub(crate) fn answers(ip: IpAddr) -> Result<bool> {
     answers_one_of(ip, REQUESTS)
 }

@@ -24,9 +24,6 @@ const STEP: Duration = Duration::from_millis(20);
 
 impl Command {
     /// Runs the program and writes its output to `to`. It may be silent for `silence` at most.
-    ///
-    /// # Errors
-    /// When the program fails, or its output cannot be written.
     pub(crate) fn pipe_to(&self, to: impl Write + Send, deadline: Deadline, silence: Duration) -> Result<()> {
         let mut running = self.start()?;
         let Some(mut stdout) = running.child.stdout.take() else {
@@ -43,9 +40,6 @@ impl Command {
     }
 
     /// Runs the program with what `from` has as its input.
-    ///
-    /// # Errors
-    /// When the program fails, or its input cannot be read to the end.
     pub(crate) fn feed(&self, from: &mut impl Read, deadline: Deadline) -> Result<()> {
         let mut running = Running::new(self.spawn(Stdio::piped())?);
         let Some(stdin) = running.child.stdin.take() else {
@@ -60,9 +54,6 @@ impl Command {
     }
 
     /// Runs the program with what `write` writes as its input.
-    ///
-    /// # Errors
-    /// That of the program, or else that of `write`.
     pub(crate) fn feed_with(&self, write: impl FnOnce(&mut dyn Write) -> Result<()>, deadline: Deadline) -> Result<()> {
         let mut running = Running::new(self.spawn(Stdio::piped())?);
         let Some(stdin) = running.child.stdin.take() else {
@@ -92,9 +83,6 @@ impl Command {
     }
 
     /// Starts a program that goes on until it is stopped, or until the value is dropped.
-    ///
-    /// # Errors
-    /// When it cannot be started.
     pub(crate) fn start(&self) -> Result<Running> {
         Ok(Running::new(self.spawn(Stdio::null())?))
     }

@@ -122,9 +122,6 @@ impl Trust {
 }
 
 /// A certificate that nobody else has, for one connection, and its fingerprint.
-///
-/// # Errors
-/// When none can be made.
 pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
     let failed = |error: String| Error::State(format!("cannot generate a certificate: {error}"));
     let made = rcgen::generate_simple_self_signed(["baton".to_owned()]).map_err(|error| failed(error.to_string()))?;

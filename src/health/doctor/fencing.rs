@@ -35,8 +35,6 @@ pub(crate) struct Attempt {
 }
 
 impl Fencing {
-    /// # Errors
-    /// When the fencer does not answer.
     pub(crate) fn ask(context: &ClusterContext) -> Result<Fencing> {
         let tools = context.tools.with(Deadline::after(QUERY_TIMEOUT));
         let nodes = context.configuration.nodes().into_iter();

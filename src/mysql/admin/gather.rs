@@ -43,9 +43,6 @@ struct Reports {
 
 impl Overview {
     /// `patience` is how long a server may take to respond, and `tool_limit` the same for Pacemaker.
-    ///
-    /// # Errors
-    /// When the resource's parameters are not valid.
     pub(crate) fn gather(
         resource: &Resource,
         configuration: &Configuration,

@@ -56,8 +56,6 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// # Errors
-    /// When the resource's parameters are not valid.
     pub(crate) fn look(resource: &Resource, own_name: &str, nodes: &[String]) -> Result<Host> {
         let (context, config) = config::of(resource, own_name, QUERY_TIMEOUT)?;
         let checks = [
@@ -91,9 +89,6 @@ impl Host {
 }
 
 /// What this node's server says of itself, each listing with its name.
-///
-/// # Errors
-/// When the server does not answer.
 pub(crate) fn listings(resource: &Resource, own_name: &str) -> Result<Vec<(&'static str, String)>> {
     let (_, config) = config::of(resource, own_name, QUERY_TIMEOUT)?;
     Ok(listing::all(&mut connect::local_connection(&config, QUERY_TIMEOUT)?))

@@ -34,9 +34,6 @@ struct Reply {
 }
 
 /// The errors with which this node's server would refuse to start; none if it accepts its options.
-///
-/// # Errors
-/// When the server binary cannot be run.
 pub(super) fn rejection(config: &Config, limit: Duration) -> Result<Option<String>> {
     let (binary, deadline) = (daemon::binary(config)?, Deadline::after(limit));
     let mode = match daemon::product(&binary, deadline)?.family {
@@ -106,9 +103,6 @@ fn errors(printed: &str, is_known: impl Fn(&str) -> bool) -> Vec<&str> {
 }
 
 /// Asks the agent of `node` for its [`rejection`]. `probe` makes Pacemaker run that agent.
-///
-/// # Errors
-/// When the agent does not reply.
 pub(crate) fn ask(
     resource: &Resource,
     own_name: &str,

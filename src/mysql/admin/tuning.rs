@@ -34,8 +34,6 @@ pub(crate) struct Tuning {
 }
 
 impl Tuning {
-    /// # Errors
-    /// When the server program cannot read its option files.
     pub(crate) fn look(resource: &Resource, own_name: &str) -> Result<Tuning> {
         let config = config::of(resource, own_name, QUERY_TIMEOUT)?.1;
         let product = daemon::product(&daemon::binary(&config)?, Deadline::after(QUERY_TIMEOUT))?;

@@ -37,9 +37,6 @@ impl Resource<'_> {
     }
 
     /// The state of the server.
-    ///
-    /// # Errors
-    /// When it does not answer.
     pub(crate) fn observe(&self) -> Result<Server> {
         self.answer(self.look()?)
     }

@@ -27,9 +27,6 @@ const LONGEST_NOTE: u64 = 256;
 const LIMIT: Duration = Duration::from_secs(3600);
 
 /// Begins the upgrade if the system tables are not those of this version.
-///
-/// # Errors
-/// When it cannot begin.
 pub(crate) fn launch(config: &Config, version: &str) -> Result<()> {
     if !version.contains("MariaDB") || is_noted(&config.datadir, version)? {
         return Ok(());

@@ -176,9 +176,6 @@ pub(crate) struct Config {
 }
 
 /// The parameters of a resource, for a command that an administrator typed.
-///
-/// # Errors
-/// When they are not valid.
 pub(super) fn of(resource: &Resource, own_name: &str, limit: Duration) -> Result<(Context, Config)> {
     let context = resource.context(own_name, limit, PARAMS)?;
     let config = Config::from(&context)?;

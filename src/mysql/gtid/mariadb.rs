@@ -32,9 +32,6 @@ pub(crate) struct GtidList(BTreeMap<(u32, u32), u64>);
 
 impl GtidList {
     /// Reads a server's list.
-    ///
-    /// # Errors
-    /// The whole text, when any part of it is not a GTID.
     pub(crate) fn parse(text: &str) -> Result<GtidList, String> {
         let gtids = text.split(',').map(str::trim).filter(|part| !part.is_empty());
         let parsed: Option<Vec<Gtid>> = gtids.map(parse_gtid).collect();

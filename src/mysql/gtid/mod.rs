@@ -24,9 +24,6 @@ pub(crate) struct Position {
 
 impl Position {
     /// Reads either form: every GTID of MySQL has a colon, none of MariaDB has.
-    ///
-    /// # Errors
-    /// The text, or the part of it that is at fault.
     pub(crate) fn parse(text: &str) -> Result<Position, String> {
         if text.contains(':') {
             GtidSet::parse(text).map(Position::from)

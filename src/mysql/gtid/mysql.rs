@@ -63,9 +63,6 @@ pub(crate) struct GtidSet(BTreeMap<Source, Intervals>);
 
 impl GtidSet {
     /// Reads a server's set, in any order, case and spacing.
-    ///
-    /// # Errors
-    /// The part that has no place in a set, and the text around it.
     pub(crate) fn parse(text: &str) -> Result<GtidSet, String> {
         let read = |text| {
             let mut found = Found::default();
@@ -80,9 +77,6 @@ impl GtidSet {
 
     /// Reads `@@global.gtid_owned`, the transactions that are being executed or committed right now, each with the thread
     /// that owns it: `uuid:23#5:24#6`. The server puts nothing between the last thread and the next uuid.
-    ///
-    /// # Errors
-    /// The part that has no place there, and the text around it.
     pub(crate) fn parse_owned(text: &str) -> Result<GtidSet, String> {
         let read = |text| {
             let mut found = Found::default();
@@ -222,9 +216,6 @@ struct Found(BTreeMap<Source, Vec<Interval>>);
 
 impl Found {
     /// Adds what is behind a uuid: numbers as `read` understands them, and tags that hold for the numbers behind them.
-    ///
-    /// # Errors
-    /// The part that is neither.
     fn add<'a>(&mut self, uuid: &'a str, items: &'a str, read: fn(&str) -> Option<Interval>) -> Result<(), &'a str> {
         let uuid = Uuid::parse(uuid.trim()).ok_or(uuid)?;
         let mut source = Source { uuid, tag: None };

@@ -20,9 +20,6 @@ use crate::sys::meeting;
 use crate::sys::tls::Fingerprint;
 
 /// Begins to answer if another node asks this one for a copy.
-///
-/// # Errors
-/// When the cluster cannot be asked.
 pub(crate) fn answer(context: &Context) -> Result<()> {
     // One that was interrupted may have left its request behind: it must not keep others waiting.
     for (node, _) in requests(context)? {

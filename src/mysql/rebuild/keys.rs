@@ -22,9 +22,6 @@ const DEFAULT_PLUGIN_DIRS: [&str; 2] = ["/usr/lib/mysql/plugin", "/usr/lib64/mys
 const MAX_JSON_BYTES: u64 = 1 << 20;
 
 /// Returns the configured files inside the data directory, relative to it.
-///
-/// # Errors
-/// When the server cannot read its option files.
 pub(super) fn find(config: &Config) -> Result<Vec<PathBuf>> {
     let options = daemon::options(config)?;
     let mut paths = server_files(&config.datadir, &options);

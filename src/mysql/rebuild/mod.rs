@@ -123,9 +123,6 @@ pub(crate) fn is_whole(resource: &Resource, own_name: &str) -> bool {
 }
 
 /// What keeps the data of this node from being replaced.
-///
-/// # Errors
-/// When the resource's parameters are not valid, or the data directory cannot be read.
 pub(crate) fn obstacle(resource: &Resource, own_name: &str) -> Result<Option<String>> {
     let (_, config) = config::of(resource, own_name, COPY_TIMEOUT)?;
     if let Some(name) = files::immovable(&config)? {
@@ -138,9 +135,6 @@ pub(crate) fn obstacle(resource: &Resource, own_name: &str) -> Result<Option<Str
 }
 
 /// What keeps the server of `from` from sending its data, or this node from using them.
-///
-/// # Errors
-/// When that server does not answer.
 pub(crate) fn obstacle_at(resource: &Resource, own_name: &str, from: &str) -> Result<Option<String>> {
     let (_, config) = config::of(resource, own_name, COPY_TIMEOUT)?;
     let mut donor = connect::remote_connection(&config, from, SILENCE)?;

@@ -125,18 +125,12 @@ pub(super) fn make_room(config: &Config, from: &str, old: OldData, needed: u64) 
 }
 
 /// Whether this node has data that a rebuild kept, and that only an administrator deletes.
-///
-/// # Errors
-/// When the resource's parameters are not valid.
 pub(crate) fn has_old(resource: &Resource, own_name: &str) -> Result<bool> {
     let (_, config) = config::of(resource, own_name, COPY_TIMEOUT)?;
     Ok(!files::kept_by_rebuilds(&config.datadir).is_empty())
 }
 
 /// All directories in which rebuilds and setup have kept data or logs.
-///
-/// # Errors
-/// When the resource's parameters are not valid.
 pub(crate) fn kept(resource: &Resource, own_name: &str) -> Result<Vec<PathBuf>> {
     let (_, config) = config::of(resource, own_name, COPY_TIMEOUT)?;
     let outside = locations_outside(&config).unwrap_or_default();

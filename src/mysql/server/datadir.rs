@@ -19,9 +19,6 @@ const LASTING: [&str; 2] = ["ibdata1", "mysql"];
 
 /// Identifies the data in this directory; empty where there are none. Other data are in new files, with other inode numbers or
 /// creation times. Only a file system that was restored as a whole, from a snapshot, has the old ones.
-///
-/// # Errors
-/// When the directory cannot be read.
 pub(crate) fn identity(datadir: &Path) -> Result<String> {
     for name in LASTING {
         let path = datadir.join(name);
@@ -40,9 +37,6 @@ pub(crate) const BACKUP_NOTES: [&str; 2] = ["mariadb_backup_binlog_info", "xtrab
 const LONGEST_NOTE: u64 = 1 << 20;
 
 /// What a backup tool has noted beside restored data.
-///
-/// # Errors
-/// When there is such a file and it cannot be read.
 pub(crate) fn backup_note(datadir: &Path) -> Result<Option<BackupNote>> {
     for name in BACKUP_NOTES {
         let path = datadir.join(name);

@@ -19,9 +19,6 @@ const ROUND: Duration = Duration::from_millis(50);
 const BLOCKED_LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns once the server accepts no more writes.
-///
-/// # Errors
-/// When it still does at the deadline.
 pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<()> {
     let mut closer = log_in(config, deadline)?;
     let mut killer = log_in(config, deadline)?;

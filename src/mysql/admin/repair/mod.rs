@@ -104,9 +104,6 @@ fn failed_transaction(applier: Place, server: &Server) -> Place {
 
 impl Replica {
     /// The server of `resource` on this node.
-    ///
-    /// # Errors
-    /// When the resource's parameters are not valid.
     pub(crate) fn open(resource: &Resource, own_name: &str) -> Result<Replica> {
         let (context, config) = config::of(resource, own_name, CATCH_UP)?;
         Ok(Replica { context, config })
@@ -241,9 +238,6 @@ impl Replica {
 
     /// Waits until the applier has executed all that the primary has by now, has stopped again, or has another primary.
     /// Without a primary, what was received is all there is.
-    ///
-    /// # Errors
-    /// When the local server does not answer.
     pub(crate) fn await_applier(&self) -> Result<()> {
         let source = |server: &Server| server.link.as_ref().map(|link| link.source.clone());
         let address = source(&self.observe()?).unwrap_or_default();
@@ -258,9 +252,6 @@ impl Replica {
     }
 
     /// Whether this server wrote exactly the primary's row, when its binary log went on from `place`.
-    ///
-    /// # Errors
-    /// When its binary log cannot be read.
     pub(crate) fn is_equal(&self, conflict: &Conflict, place: &Place) -> Result<bool> {
         let (_, family) = self.connect()?;
         let written = logged::inserted(&self.config, family, place, &conflict.table, &conflict.duplicate.key)?;

@@ -57,9 +57,6 @@ pub(crate) fn plan(resource: &Resource, node: &str) -> Result<Vec<(String, Fix)>
 }
 
 /// Returns the file that holds the unreadable content; none if the step is no longer needed.
-///
-/// # Errors
-/// When the cluster or a file cannot be changed.
 pub(crate) fn apply(resource: &Resource, node: &str, fix: &Fix) -> Result<Option<PathBuf>> {
     // The cluster may have changed while the command waited for confirmation.
     if !plan(resource, node)?.iter().any(|(_, needed)| needed == fix) {

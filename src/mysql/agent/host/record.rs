@@ -197,9 +197,6 @@ impl Host<'_> {
     }
 
     /// Renames the unreadable record.json and returns its new path. The next action adopts the interim record.
-    ///
-    /// # Errors
-    /// When the directory is not writable.
     pub(crate) fn set_record_aside(&self) -> Result<PathBuf> {
         if !self.path(INTERIM).exists() {
             self.save_record(&self.interim_record()?)?;

@@ -121,9 +121,6 @@ fn update(
 }
 
 /// Restores the epoch in the cluster's configuration before a demotion: after it, no node would do that.
-///
-/// # Errors
-/// When the cluster cannot be asked or told.
 pub(crate) fn restore_epoch(resource: &Resource<'_>, record: &Record) -> Result<()> {
     let Some(own) = &record.epoch else { return Ok(()) };
     match compare_epochs(resource.cluster.epoch()?, own) {

@@ -45,9 +45,6 @@ impl Place {
     }
 
     /// The end of the binary log.
-    ///
-    /// # Errors
-    /// When there is none.
     pub(crate) fn of_next_write(connection: &mut Connection) -> Result<Place> {
         let logs = connection.rows("SHOW BINARY LOGS")?;
         let last = logs

@@ -150,9 +150,6 @@ impl MySql {
     }
 
     /// The names of the variables of the semi-synchronous plugin that is loaded.
-    ///
-    /// # Errors
-    /// When none is.
     fn semi_sync(&mut self) -> Result<SemiSyncWords> {
         let variables = variables::read(&mut self.connection)?;
         read::semi_sync_words(&Named(&variables)).ok_or_else(|| Error::State(Reason::NoSemiSync.to_string()))
