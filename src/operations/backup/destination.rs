@@ -142,7 +142,8 @@ impl Destination {
     /// The scratch server has the data, and is stopped.
     pub(super) fn deliver(&self, scratch: &Scratch, state: &Backup, tell: &dyn Fn(String)) -> Result<Health> {
         if let Destination::Primary(scope) = self {
-            let outcome = Primary::connect(scratch)?.copy_back(scratch, state, scope, tell, context::note_change)?;
+            let mut primary = Primary::connect_for_large_rows(scratch)?;
+            let outcome = primary.copy_back(scratch, state, scope, tell, context::note_change)?;
             return Ok(print_outcome(scope, &outcome));
         }
         context::note_change();

@@ -77,22 +77,22 @@ pub(crate) struct Primary(Connection);
 
 impl Primary {
     pub(crate) fn connect(scratch: &Scratch) -> Result<Primary> {
-        let config = &scratch.config;
-        let mut first = connect::local_connection(config, COPY_TIMEOUT)?;
-        if first.rows(HAS_PRIVILEGES)?.is_empty() {
-            return Err(Error::State(format!(
-                "the account {} needs more privileges for this: GRANT ALL ON *.*",
-                config.admin.user
-            )));
-        }
-        // A session takes this limit from the server when it connects, and an encoded row may exceed the usual one.
+        Primary::lock(privileged_connection(scratch)?)
+    }
+
+    /// An encoded row may exceed the usual packet limit, which a session takes from the server when it connects.
+    pub(crate) fn connect_for_large_rows(scratch: &Scratch) -> Result<Primary> {
+        let mut first = privileged_connection(scratch)?;
         let usual = first
             .row("SELECT @@GLOBAL.max_allowed_packet AS bytes")?
             .number(&["bytes"])?;
         first.run("SET GLOBAL max_allowed_packet = 1073741824")?;
-        let connection = connect::local_connection(config, COPY_TIMEOUT);
+        let connection = connect::local_connection(&scratch.config, COPY_TIMEOUT);
         first.run(format!("SET GLOBAL max_allowed_packet = {usual}"))?;
-        let mut connection = connection?;
+        Primary::lock(connection?)
+    }
+
+    fn lock(mut connection: Connection) -> Result<Primary> {
         require_writable(&mut connection)?;
         connection.run(SESSION)?;
         if !connection
@@ -290,6 +290,17 @@ pub(crate) fn is_swap_overdue(resource: &Resource) -> bool {
         path.metadata()
             .is_ok_and(|it| clock::unix_seconds() - it.mtime() > USUAL_SECONDS)
     })
+}
+
+fn privileged_connection(scratch: &Scratch) -> Result<Connection> {
+    let mut connection = connect::local_connection(&scratch.config, COPY_TIMEOUT)?;
+    if connection.rows(HAS_PRIVILEGES)?.is_empty() {
+        return Err(Error::State(format!(
+            "the account {} needs more privileges for this: GRANT ALL ON *.*",
+            scratch.config.admin.user
+        )));
+    }
+    Ok(connection)
 }
 
 fn drop_staging(connection: &mut Connection) -> Result<()> {
