@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::consent::{Consent, end_dry_run};
+use super::maintenance_mode::unmanaged_nodes;
 use super::standby::{await_service, await_shutdown, await_startup};
 use crate::cluster::cib_patch::{self, Edits};
 use crate::cluster::topology::Topology;
@@ -61,12 +62,13 @@ pub(crate) fn stop(context: &mut ClusterContext, consent: Consent) -> Result<Hea
 }
 
 pub(crate) fn start(context: &mut ClusterContext, consent: Consent) -> Result<Health> {
-    require_managed(context)?;
-    let mut nodes = context.nodes();
-    nodes.retain(|node| context.is_ready(node));
+    context.settle()?;
+    context.require_quorum()?;
+    let (mut nodes, unmanaged) = (context.nodes(), unmanaged_nodes(context));
+    nodes.retain(|node| context.is_ready(node) && !unmanaged.contains(node));
     if nodes.is_empty() {
         return Err(Error::State(
-            "all database nodes are offline or in standby: see baton status".to_owned(),
+            "all database nodes are offline, in standby or in maintenance mode: see baton status".to_owned(),
         ));
     }
     for node in nodes.iter().filter(|node| !context.runs_on(&context.resource.id, node)) {
@@ -142,19 +144,14 @@ fn set_target_role(context: &mut ClusterContext, role: Option<&str>) -> Result<(
     context.reread_resource()
 }
 
-fn require_managed(context: &mut ClusterContext) -> Result<()> {
+fn require_stoppable(context: &mut ClusterContext) -> Result<()> {
     context.settle()?;
     context.require_quorum()?;
-    match super::maintenance_mode::unmanaged_nodes(context).first() {
-        Some(node) => Err(Error::State(format!(
+    if let Some(node) = unmanaged_nodes(context).first() {
+        return Err(Error::State(format!(
             "Pacemaker does not manage the database on {node}: see baton maintenance"
-        ))),
-        None => Ok(()),
+        )));
     }
-}
-
-fn require_stoppable(context: &mut ClusterContext) -> Result<()> {
-    require_managed(context)?;
     if let Some(lost) = context.status()?.nodes.iter().find(|node| node.unclean) {
         return Err(Error::State(format!(
             "{} is lost and not fenced, so its server may keep running: see baton status",
