@@ -253,6 +253,7 @@ pub(super) const OF_A_PAIR: Scenario = Scenario {
             "baton explain",
             &[both("start {primary}"), both("baton accept-loss")],
         )),
+        Baton(Replica, "accept-loss --lost {primary} --dry-run"),
         Expect(Nobody(2)),
         Expect(Prints(
             Replica,

@@ -2,7 +2,7 @@
 
 use lab::family::{Family, both};
 
-use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test};
+use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, dual_primary, release, test};
 use crate::script::Expect::{APrimary, NoFailover, PrimaryOn, Prints};
 use crate::script::Step::{Baton, CleanUp, Expect, In, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
@@ -27,6 +27,18 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             call!(Replica, "stop_and_start {primary}"),
             Expect(APrimary),
             Expect(Prints(Primary, "baton history 1", &[both("orderly shutdown")])),
+        ],
+    },
+    Scenario {
+        name: "dual-daily-commands",
+        story: "a dual-primary pair goes through maintenance mode, and is stopped and started",
+        runs: dual_primary::ON_BOTH,
+        bound: 2,
+        script: &[
+            call!(Primary, "baton maintenance on; baton maintenance off"),
+            CleanUp,
+            call!(Replica, "stop_and_start {primary}"),
+            Expect(APrimary),
         ],
     },
     Scenario {

@@ -34,6 +34,8 @@ refusals_and_dry_runs() {
         grep 'This was a dry run' /tmp/printed
     done
     prints 0 '"changed": false' baton repair "$1" --yes --json
+    prints 0 "\"node\": \"$1\", \"promotion\": \"normal\"" baton promotion --json
+    prints 0 '"maintenance": false' baton maintenance --json
     test "$(configuration)" = "$before"
 }
 

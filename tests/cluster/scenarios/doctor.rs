@@ -22,7 +22,7 @@ const REPLACE_PROGRAM: Words =
     both("program=$(readlink -f /usr/sbin/mysqld) && cp -p $program $program.new && mv $program.new $program");
 const PLANTED: &str = "crm_resource --resource fence --set-parameter password --parameter-value pl4nted && \
                        crm_resource --resource fence --delete-parameter password";
-const REPORT: &str = "cd /tmp && rm -f r.tar.gz && baton report r.tar.gz; stat --format 'mode %a' r.tar.gz; \
+const REPORT: &str = "cd /tmp && rm -f r.tar.gz && baton report r.tar.gz --json; stat --format 'mode %a' r.tar.gz; \
                       tar --list --gzip --file r.tar.gz; tar --extract --to-stdout --gzip --file r.tar.gz >r.txt; \
                       grep --quiet pl4nted /var/log/pacemaker/pacemaker.log && echo it was logged; \
                       test -s r.txt && ! grep --quiet --regexp pl4nted --file /etc/baton/replication.password r.txt && \
@@ -120,6 +120,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
             REPORT,
             &[
                 both("mode 600"),
+                both("\"archive\": \""),
                 both("/1-timeline.txt"),
                 both("/3-doctor.txt"),
                 both("/{primary}/server-variables.txt"),

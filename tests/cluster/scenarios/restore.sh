@@ -26,6 +26,19 @@ drop_shop() {
     sql 'DROP ROLE clerk; DROP USER buyer@localhost'
 }
 
+# NODE COMMAND...: with --dry-run, these commands change neither the data, nor the backup settings, nor any directory.
+dry_runs() {
+    node=$1
+    shift
+    state="$client --execute 'SHOW DATABASES'; cibadmin --query --scope crm_config | grep -o '$directory'; ls /srv $directory"
+    unchanged=$(on_both "$node" "$state")
+    for command; do
+        ssh "$node" "baton $command --dry-run --json" | grep '"changed": false'
+    done
+    test "$(on_both "$node" "$state")" = "$unchanged"
+    refused 'No scratch server' baton restore --remove --dry-run
+}
+
 bring_table_back() {
     sql 'GRANT clerk TO buyer@localhost; USE shop; UPDATE sessions SET hits = 1; UPDATE items SET weight = weight + 1;
         UPDATE sessions SET hits = 2; DROP TABLE sessions; CREATE TABLE sessions (id INT PRIMARY KEY); INSERT INTO sessions VALUES (7)'
@@ -35,7 +48,10 @@ bring_table_back() {
     sql '/*!80020 SET binlog_transaction_compression = ON */; DELETE FROM shop.items WHERE id = 2'
     gtid=$(last_change shop.items)
     sql 'BEGIN; INSERT INTO shop.items (id) VALUES (20); ROLLBACK'
-    ssh "$1" "baton restore --until $gtid --table shop.items --table shop.sessions --yes --json" | grep '"changed": true'
+    baton restore --list shop.items --json | grep "\"gtid\": \"$gtid\""
+    restore="restore --until $gtid --table shop.items --table shop.sessions"
+    dry_runs "$1" "$restore --yes" "restore --until $gtid" 'backup off --yes' 'backup setup /srv/unused'
+    ssh "$1" "baton $restore --yes --json" | grep '"changed": true'
     test "$(sql "$items")" = "$before"
     test "$(sql "SELECT id FROM $(sql "SHOW DATABASES LIKE 'shop_before%'").items")" = 1
     sql 'SHOW CREATE TABLE shop.items' | grep AUTO_INCREMENT=21
@@ -54,6 +70,7 @@ get_past_failing_transaction() {
     refused "transaction $gtid of 20" baton restore --until latest
     test "$(ask_scratch /tmp/refused 'SELECT MAX(item) FROM shop.audit')" = 50
     ssh "$1" "$(grep -- --skip /tmp/refused)"
+    baton restore --remove --dry-run | grep 'would be deleted'
     test "$(ask_scratch /tmp/refused 'SELECT MAX(item) FROM shop.audit')" = 51
     ssh "$1" baton restore --remove
 }

@@ -89,6 +89,8 @@ impl<'a> Inbox<'a> {
             told.contains("sent mail address dba FAILED webhook") && told.contains("HTTP status 500"),
             "{told}"
         );
+        let json = words(&self.nodes.sh("n1", "baton alerts test --json").expect(1).stdout);
+        assert!(json.contains(r#""failed_receivers": [ "webhook"#), "{json}");
         self.webhook.behave(Behaviour::Accept);
         self.nodes.until("n1", "baton alerts | grep 'They are sent by'");
     }
