@@ -20,10 +20,11 @@ use crate::operations::consent::{Consent, end_dry_run};
 use crate::output;
 use crate::remote;
 use crate::sys::deadline::Deadline;
-use crate::sys::files;
+use crate::sys::files::{self, Lock};
 
 /// A rebuild notices a cancellation while data arrives, and gives up on a silent donor within this time.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(600);
+const EXAMINATION_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(clap::Args)]
@@ -107,13 +108,25 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
     }
 }
 
+/// Self-healing also holds the lock while it only examines this node. None if a rebuild is running.
+fn lock_after_examination(context: &ClusterContext) -> Result<Option<Lock>> {
+    let deadline = Deadline::after(EXAMINATION_TIMEOUT);
+    loop {
+        let lock = try_lock(context)?;
+        if lock.is_some() || deadline.expired() || marker(context).exists() {
+            return Ok(lock);
+        }
+        deadline.pause(POLL_INTERVAL);
+    }
+}
+
 fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     let (node, mut request) = (options.node.as_str(), options.request());
     if options.automatic {
         // Pacemaker kills the whole process group of an action that takes too long.
         nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
     }
-    let Some(_lock) = try_lock(context)? else {
+    let Some(_lock) = lock_after_examination(context)? else {
         return refuse(&format!("{node} is being rebuilt already: see baton status"));
     };
     context.settle()?;
