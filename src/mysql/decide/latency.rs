@@ -115,13 +115,23 @@ impl Measurements<'_> {
         100 * (stalls.iter().sum::<u64>() - ignored) >= SLOW_PERCENT * (span(probes).max(window_ms) - ignored)
     }
 
+    /// Whether pings were lost in more than two brief outages of the link.
+    fn keeps_losing_pings(&self) -> bool {
+        let outages = self.last(WINDOW_MS).split(|probe| probe.ping_us.is_some());
+        let lengths = Vec::from_iter(outages.map(span).filter(|ms| *ms > 0));
+        lengths.len() > 2 || lengths.iter().any(|ms| *ms > SINGLE_STALL_MS)
+    }
+
     fn is_slow(&self) -> bool {
-        let delays = Vec::from_iter(
-            self.last(WINDOW_MS)
-                .iter()
-                .map(|probe| self.own_slow_ms(probe))
-                .filter(|ms| *ms > 0),
-        );
+        let keeps_losing_pings = self.keeps_losing_pings();
+        let mut delays = Vec::new();
+        for mut probe in self.last(WINDOW_MS).iter().copied() {
+            if !keeps_losing_pings {
+                probe.ping_us.get_or_insert(0);
+            }
+            delays.push(self.own_slow_ms(&probe));
+        }
+        delays.retain(|ms| *ms > 0);
         (delays.len() >= TWO_STALLS_PROBES || delays.iter().sum::<u64>() >= TWO_STALLS_MS)
             && self.is_sustained(WINDOW_MS, SINGLE_STALL_MS, |probe| self.own_slow_ms(probe))
     }

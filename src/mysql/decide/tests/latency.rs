@@ -105,6 +105,14 @@ fn overload_a_stall_and_a_bad_gateway_are_no_failure() {
 }
 
 #[test]
+fn two_brief_outages_of_the_link_are_no_failure() {
+    let flapping = after(12, |index, probe| {
+        (probe.ack_us, probe.ping_us) = (200_000, (100..108).contains(&index).then_some(200))
+    });
+    assert_eq!(flapping.speed, Speed::Unsteady);
+}
+
+#[test]
 fn two_stalls_in_a_row_are_no_failure_but_three_are() {
     let stall = |number: u64| Probe {
         at_ms: 5600 * number,
