@@ -48,6 +48,10 @@ pub(super) fn all(
                 problem.kind = ProblemKind::ReplicaBroken;
             }
             if context.primary().is_none() && overview.has_diverged(node) {
+                if overview.epoch.as_ref().is_some_and(|epoch| epoch.node == node) {
+                    problem.problem +=
+                        ". It was the last primary, so clients have committed here, and it is usually the one to keep";
+                }
                 problem.problem += ". To continue WITHOUT this node's data:";
             }
             found.push(problem);

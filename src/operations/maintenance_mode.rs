@@ -168,7 +168,8 @@ fn changes_on_replica(replica: &Member, primary: &str, later: &Overview) -> Vec<
     }
     if let Some(gtids) = later.member(primary).and_then(|it| Overview::surplus(replica, it)) {
         found.push(format!(
-            "it has transactions that {primary} lacks ({gtids}). They will be SET ASIDE: copy the changes that you need to {primary} first"
+            "it has transactions that {primary} lacks ({gtids}). It needs a repair or a rebuild, in which they are SET ASIDE: \
+             copy the changes that you need to {primary} first"
         ));
     }
     if replica.source.as_deref() != Some(primary) || !replica.replicates() {

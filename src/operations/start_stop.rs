@@ -12,8 +12,8 @@ use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::summary::summarize;
 use crate::health::{Health, text};
-use crate::mysql::admin::overview::Member;
-use crate::output::{self, Ticker};
+use crate::mysql::admin::overview::{Member, Overview};
+use crate::output::{self, Colour, Ticker};
 
 /// How long `baton start` waits for a primary once the servers are up, and no backlog is being applied.
 const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -27,17 +27,7 @@ pub(crate) fn stop(context: &mut ClusterContext, consent: Consent) -> Result<Hea
             "The database will be UNAVAILABLE until you run `baton start`, even after a reboot. Open transactions are rolled \
              back. The virtual IPs stop too, as does any resource that depends on the database.",
         );
-        for member in context
-            .overview()?
-            .members
-            .iter()
-            .filter(|it| it.has(Code::Rebuilding) || it.has(Code::SelfHealing))
-        {
-            output::say(&format!(
-                "The rebuild of {} is not finished, and will have to be repeated.",
-                member.node
-            ));
-        }
+        warn_before_stop(context)?;
         if let Some(health) = consent.declined("Stop it on all nodes?")? {
             return Ok(health);
         }
@@ -59,6 +49,29 @@ pub(crate) fn stop(context: &mut ClusterContext, consent: Consent) -> Result<Hea
         ));
     }
     Ok(Health::Fine)
+}
+
+fn warn_before_stop(context: &ClusterContext) -> Result<()> {
+    // The later reading of the primary has all that a replica can have received from it.
+    let (overview, later) = (context.overview()?, context.overview()?);
+    let primary = context
+        .primary()
+        .filter(|_| context.topology() == Topology::SinglePrimary);
+    let primary = primary.and_then(|node| later.member(&node));
+    for member in &overview.members {
+        let node = &member.node;
+        if member.has(Code::Rebuilding) || member.has(Code::SelfHealing) {
+            output::say(&format!(
+                "The rebuild of {node} is not finished, and will have to be repeated."
+            ));
+        } else if primary.is_some_and(|primary| Overview::surplus(member, primary).is_some()) {
+            let warning = format!(
+                "{node} has errant transactions, which can block the promotion at the next start. Before that, run: baton standby {node}"
+            );
+            output::say_painted(Colour::Yellow, &warning);
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn start(context: &mut ClusterContext, consent: Consent) -> Result<Health> {

@@ -58,6 +58,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             call!(Primary, "prints 3 'SET ASIDE' baton maintenance off"),
             CleanUp,
             Baton(Primary, "maintenance off --yes"),
+            call!(Primary, "prints 0 'baton standby {replica}' baton stop --dry-run"),
             Baton(Replica, "rebuild {replica} --discard-old --yes"),
             WITH_SELF_HEALING,
         ],
