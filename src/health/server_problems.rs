@@ -134,7 +134,11 @@ pub(super) fn not_managed(context: &ClusterContext, status: &Status, member: &Me
                 "the server is not running: {}",
                 recovery_obstacle(context, node).unwrap_or("Pacemaker has not started it yet".to_owned())
             ),
-            format!("crm_resource --why --resource {id} --node {node}"),
+            if context.configuration.manages(id, node) {
+                format!("crm_resource --why --resource {id} --node {node}")
+            } else {
+                "baton maintenance".to_owned()
+            },
         ),
         _ if status.maintenance || status.node(node)?.maintenance => return None,
         (Some(instance), _) if instance.blocked => (

@@ -138,7 +138,7 @@ fn manual_changes(context: &ClusterContext, overview: &Overview, later: &Overvie
         let member = overview.member(&node).filter(|it| it.silence().is_none());
         let mut found = Vec::new();
         match (member, primary) {
-            (None, _) if is_expected && primary == Some(&node) => found.push(
+            (None, _) if primary == Some(&node) && !context.resource.is_disabled() => found.push(
                 "the primary's server does not answer, so a failover may follow. The replicas were not compared with it".to_owned(),
             ),
             (None, _) if is_expected => found.push(
