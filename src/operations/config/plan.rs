@@ -16,6 +16,12 @@ pub(super) const PASSWORD: &str = "replication_password";
 const MAX_VALUE_BYTES: usize = 4096;
 /// A shorter timeout would declare healthy servers or hooks failed.
 const MIN_TIMEOUT: Duration = Duration::from_millis(500);
+const BREAK_REPLICATION: [&str; 4] = [
+    "--server-id",
+    "--skip-log-bin",
+    "--disable-log-bin",
+    "--skip-networking",
+];
 
 #[derive(Default)]
 pub(super) struct Verdict {
@@ -134,6 +140,12 @@ pub(super) fn judge(context: &ClusterContext, edits: &Edits) -> Verdict {
     let mut verdict = Verdict::default();
     for (name, value) in edits {
         verdict.refusals.extend(refusal(context, name, value.as_deref()));
+        let affects_logins = name.starts_with("admin_") || name.starts_with("replication_") || name == "node_addresses";
+        if affects_logins && context.running_nodes().is_empty() {
+            verdict
+                .warnings
+                .push(format!("No server is running, so {name} was not tested with a login."));
+        }
         if name == "datadir" {
             verdict.warnings.push(
                 "No data is moved. The new directory must already hold the current data on every node.".to_owned(),
@@ -162,6 +174,25 @@ fn refusal(context: &ClusterContext, name: &str, value: Option<&str>) -> Option<
                 limit.as_secs()
             );
             (parse_time(value?)? >= limit).then_some(text)
+        }
+        "binary" if value?.ends_with("safe") => {
+            Some("binary must be the server itself, not its wrapper script.".to_owned())
+        }
+        "additional_parameters" if context.topology().has_replication() => {
+            let options = value?.replace('_', "-");
+            let mut names = options.split([' ', '=']);
+            let option = names.find(|name| BREAK_REPLICATION.contains(name))?;
+            Some(format!("{option} would apply to all nodes, and break replication."))
+        }
+        "node_addresses" => {
+            let addresses = context.addresses();
+            let is_virtual = |ip: &&str| {
+                addresses
+                    .iter()
+                    .any(|it| it.parameters.get("ip").is_some_and(|it| it == ip))
+            };
+            let ip = value?.split([' ', ',', '=']).find(is_virtual)?;
+            Some(format!("{ip} is a virtual IP: use each node's own address."))
         }
         "connectivity_check" => {
             let (device, _) = connectivity_check(cib)?;

@@ -24,6 +24,13 @@ refusals_and_dry_runs() {
     prints 1 'baton stop' baton config set socket=/run/other.sock
     prints 1 'cannot log in' baton config set admin_user=nobody
     prints 1 'unknown variable' baton config set additional_parameters=--max-conections=5
+    prints 1 'is a directory' baton config set log=/var/log pid=/root/server.pid
+    grep 'cannot write to /root' /tmp/printed
+    prints 1 'Nothing was changed' baton config set binary=/bin/true
+    prints 1 'wrapper script' baton config set binary=/usr/bin/mysqld_safe
+    prints 1 'break replication' baton config set additional_parameters=--server_id=7
+    prints 1 'is a virtual IP' baton config set "node_addresses=$1=${VIP:?}"
+    prints 1 'the same server' baton config set "node_addresses=$1=$(crm_node --name)"
     install /bin/true /etc/local-hook
     prints 1 "$1: the pre_promote_hook" baton config set max_lag=9s pre_promote_hook=/etc/local-hook
     prints 3 'can lose committed' baton config set loss=bounded
@@ -54,6 +61,7 @@ stop_and_start() {
     test -z "$(pgrep -x 'mariadbd|mysqld')$(ssh "$1" "pgrep -x 'mariadbd|mysqld'")"
     prints 2 'baton start' baton status
     prints 0 '"changed": false' baton stop --json
+    prints 3 'not tested with a login' baton config set admin_user=typo
     baton start
     prints 0 '"changed": false' baton start --json
 }
