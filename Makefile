@@ -67,9 +67,10 @@ ALIASES := test-more test-versions test-faults test-upgrades test-setups
 .PHONY: $(ALIASES)
 $(ALIASES): release-check
 
-test-machines: stage ## test watchdogs and power cuts on emulated machines
+test-machines: stage ## test watchdogs, AppArmor and power cuts on emulated machines
 	tests/setup
 	tests/machines
+	tests/apparmor
 	for flavour in trixie sid; do LAB_FLAVOUR=$$flavour tests/power-cuts || exit; done
 
 demo: ## show four real failovers under load, each with its timeline; installs missing tools

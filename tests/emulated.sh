@@ -3,22 +3,36 @@
 # with the script that sources this file.
 
 flavour=${LAB_FLAVOUR:-trixie}
+base=$PWD/target/machines/$flavour
 work=$PWD/target/machines/${0##*/}-$flavour
 net=10.98.0
 declare -A machines
 
-# The files that the machines' disks are made from.
+# DIRECTORY: runs the script on stdin in DIRECTORY/root, without emulation.
+in_root() {
+    LAB_FLAVOUR=$flavour unshare --pid --fork --mount-proc="$1/root/proc" chroot "$1/root" bash -e >"$1/provision.log" 2>&1
+}
+
+# The files that the machines' disks are made from. Each test changes a copy of them.
 # shellcheck disable=SC2016 # The hooks have arguments of their own.
-make_root() {
-    rm -rf "$work" && mkdir -p "$work"
+make_base() {
+    rm -rf "$base" && mkdir -p "$base"
     mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io --skip=cleanup/apt \
-        --aptopt='Acquire::Check-Valid-Until "false"' --include=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown,ipmitool \
+        --aptopt='Acquire::Check-Valid-Until "false"' --include=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown,ipmitool,apparmor \
         --customize-hook='copy-in vagrant/bare/packages.sh vagrant/bare/node.sh /root' \
         --customize-hook="LAB_FLAVOUR=$flavour container= chroot \"\$1\" /root/packages.sh >/dev/null" \
-        "$flavour" "$work/root"
-    rm -f "$work/root/etc/hostname" "$work/root/etc/resolv.conf"
-    printf '%s\n' '127.0.0.1 localhost' "$net".{'11 n1','12 n2','13 n3'} >"$work/root/etc/hosts"
-    touch "$work/complete"
+        "$flavour" "$base/root"
+    rm -f "$base/root/etc/hostname" "$base/root/etc/resolv.conf"
+    printf '%s\n' '127.0.0.1 localhost' "$net".{'11 n1','12 n2','13 n3'} >"$base/root/etc/hosts"
+    # Setup would install these, but under emulation that takes longer than all the rest.
+    in_root "$base" <<'SCRIPT'
+printf '#!/bin/sh\nexit 101\n' | install /dev/stdin /usr/sbin/policy-rc.d
+DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends corosync pacemaker \
+    pacemaker-cli-utils crmsh nftables sbd $([[ $LAB_FLAVOUR == sid ]] || echo mariadb-backup) </dev/null
+rm /usr/sbin/policy-rc.d
+systemctl disable corosync pacemaker sbd
+SCRIPT
+    touch "$base/complete"
 }
 
 # NODE [ALIAS]: a new machine with the files of $work/root, and perhaps a second address.
@@ -81,12 +95,15 @@ emulate() {
     trap 'say "FAILED in line $LINENO; their consoles: $work/n*.log"' ERR
     if [[ $$ != 1 ]]; then
         tests/setup machines
-        [[ $work/complete -nt vagrant/bare/packages.sh && $work/complete -nt tests/emulated.sh ]] || make_root
+        [[ $base/complete -nt vagrant/bare/packages.sh && $base/complete -nt tests/emulated.sh ]] || make_base
+        rm -rf "$work"
+        cp --archive "$base" "$work"
         exec unshare --net --pid --kill-child "tests/${0##*/}"
     fi
     trap exit INT TERM
     ip link add lab up type bridge
     ip address add "$net.1/24" dev lab
     play
+    rm -r "$work/root" "$work"/*.disk
     say passed
 }
