@@ -24,7 +24,7 @@ pub(crate) struct Options {
 enum Command {
     /// Suspend monitoring, failover and fencing for all resources of the cluster
     On(Consent),
-    /// Resume them; asks first if manual changes would be undone or set aside
+    /// Resume them; asks first if manual changes would be undone or need a rebuild
     Off {
         /// End only this node's own maintenance mode, which crm or pcs has set
         node: Option<String>,
@@ -69,7 +69,7 @@ fn begin(context: &mut ClusterContext, consent: Consent) -> Result<Health> {
     output::say_wrapped(
         "",
         "The servers keep running, but Pacemaker will not monitor, restart, move or fence anything. Write only to a server \
-         that is writable now: changes on a replica are set aside afterwards.",
+         that is writable now: a replica with changes of its own needs a rebuild afterwards.",
     );
     let is_idle = context.await_idle(COMMAND_TIMEOUT);
     context.refresh()?;
@@ -168,8 +168,9 @@ fn changes_on_replica(replica: &Member, primary: &str, later: &Overview) -> Vec<
     }
     if let Some(gtids) = later.member(primary).and_then(|it| Overview::surplus(replica, it)) {
         found.push(format!(
-            "it has transactions that {primary} lacks ({gtids}). It needs a repair or a rebuild, in which they are SET ASIDE: \
-             copy the changes that you need to {primary} first"
+            "it has transactions that {primary} lacks ({gtids}). They stay there, and a failover to it can spread them to all \
+             nodes. Copy what you need to {primary}, then have them SET ASIDE: baton rebuild {}",
+            replica.node
         ));
     }
     if replica.source.as_deref() != Some(primary) || !replica.replicates() {

@@ -44,7 +44,7 @@ pub(crate) struct Details {
     /// Only from `maintenance`: whether the database is unmanaged on any node now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) maintenance: Option<bool>,
-    /// Only from `maintenance off`: manual changes that the cluster undoes or sets aside, and nodes that were not checked.
+    /// Only from `maintenance off`: manual changes that the cluster undoes or that need a rebuild, and nodes that were not checked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) warnings: Option<Vec<String>>,
     /// Only from `promotion`: all database nodes.
