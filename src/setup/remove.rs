@@ -99,6 +99,7 @@ fn check_removable(context: &ClusterContext, node: &str) -> Result<bool> {
         .filter(|name| *name != node && context.is_ready(name))
         .count();
     let status = context.status()?.node(node);
+    let can_serve_again = status.is_some_and(|node| node.online) || context.resource.is_disabled();
     let problem = if !nodes.iter().any(|name| name == node) {
         format!("there is no node {node}; the nodes are {}", nodes.join(", "))
     } else if context.topology() == Topology::DualPrimary && context.nodes().iter().any(|name| name == node) {
@@ -112,6 +113,13 @@ fn check_removable(context: &ClusterContext, node: &str) -> Result<bool> {
     } else if status.is_some_and(|node| node.unclean) {
         format!(
             "{node} is unreachable, and may still be running. Make sure that it is off, then: baton confirm-off {node}"
+        )
+    } else if context.primary().is_none()
+        && can_serve_again
+        && context.overview()?.epoch.is_some_and(|it| it.node == node)
+    {
+        format!(
+            "{node} was the last primary, and may have the only copy of some commits. The cluster needs a primary first: see baton status"
         )
     } else {
         return Ok(status.is_some_and(|node| node.online));

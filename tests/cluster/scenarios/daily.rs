@@ -24,7 +24,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             call!(Replica, "set_and_reset"),
             Expect(NoFailover(1)),
             CleanUp,
-            call!(Replica, "stop_and_start {primary}"),
+            call!(Replica, "stop_and_start {primary} 'was the last primary'"),
             Expect(APrimary),
             Expect(Prints(Primary, "baton history 1", &[both("orderly shutdown")])),
         ],
@@ -37,7 +37,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         script: &[
             call!(Primary, "baton maintenance on; baton maintenance off"),
             CleanUp,
-            call!(Replica, "stop_and_start {primary}"),
+            call!(Replica, "stop_and_start {primary} 'needs both'"),
             Expect(APrimary),
         ],
     },

@@ -55,13 +55,14 @@ set_and_reset() {
     prints 0 'max_lag default 60s' baton config
 }
 
-# OTHER_NODE
+# PRIMARY REASON: the reason is why that node cannot be removed meanwhile.
 stop_and_start() {
     baton stop --yes
     test -z "$(pgrep -x 'mariadbd|mysqld')$(ssh "$1" "pgrep -x 'mariadbd|mysqld'")"
     prints 2 'baton start' baton status
     prints 0 '"changed": false' baton stop --json
     prints 3 'not tested with a login' baton config set admin_user=typo
+    prints 3 "$2" baton remove "$1" --dry-run
     baton start
     prints 0 '"changed": false' baton start --json
 }
