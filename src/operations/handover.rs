@@ -6,8 +6,8 @@ use super::switchover::obstacles::forbidding_constraint;
 use super::switchover::{self, OldPrimary, Plan, drain};
 use super::{Answer, peer};
 use crate::cluster::admin::Standby;
+use crate::cluster::status::Node;
 use crate::cluster::topology::Topology;
-use crate::cluster::votes::Votes;
 use crate::code::Code;
 use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
@@ -18,8 +18,9 @@ use crate::sys::deadline::Deadline;
 
 /// How long another node may take to become ready. The move must still fit into the minute of `baton-handover.service`.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(40);
-/// How long Pacemaker may take to appear on a node where Corosync runs.
-const JOIN_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long an offline node may take to appear. Corosync reports to systemd that it is ready before its links are up, so a node
+/// that has just been restarted looks like one that is off.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Hands over what this node is primary of, because it shuts down. Never holds up the shutdown by a failure: Pacemaker will do the rest.
@@ -73,7 +74,7 @@ fn await_successor(context: &mut ClusterContext, deadline: Deadline) -> Result<A
     }
 }
 
-/// If another node is on its way into service, pauses and reads the cluster's state again. Otherwise returns false.
+/// If another node may be on its way into service, pauses and reads the cluster's state again. Otherwise returns false.
 fn wait_for_joiner(context: &mut ClusterContext, deadline: Deadline) -> bool {
     if deadline.expired() || !context.configuration.manages(&context.resource.id, &context.own_name) {
         return false;
@@ -87,11 +88,8 @@ fn wait_for_joiner(context: &mut ClusterContext, deadline: Deadline) -> bool {
     is_expected
 }
 
-/// A node that is shutting down does not count: when all nodes stop, the primary must not outlast its replicas.
 fn has_joining_node(context: &ClusterContext, waited: Duration) -> Result<bool> {
     let (status, overview) = (context.status()?, context.overview()?);
-    let online = status.nodes.iter().filter(|node| node.online).count();
-    let has_new_member = Votes::ask(&context.tools)?.here as usize > online;
     for name in context.nodes().iter().filter(|name| **name != context.own_name) {
         let Some(node) = status.node(name).filter(|it| it.pending || !it.standby) else {
             continue;
@@ -103,9 +101,55 @@ fn has_joining_node(context: &ClusterContext, waited: Duration) -> Result<bool> 
         if node.maintenance || is_excluded || is_broken || context.start_failure(name).is_some() {
             continue;
         }
-        if node.online && !node.shutting_down || !node.online && has_new_member && waited < JOIN_TIMEOUT {
+        if may_be_joining(node, &status.nodes, waited) {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+/// When all nodes stop, the primary must not outlast its replicas. A shutdown of any node therefore ends the wait for offline ones.
+fn may_be_joining(node: &Node, all_nodes: &[Node], waited: Duration) -> bool {
+    if node.online {
+        return !node.shutting_down;
+    }
+    waited < JOIN_TIMEOUT && !all_nodes.iter().any(|it| it.online && it.shutting_down)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn online() -> Node {
+        Node {
+            online: true,
+            ..Node::default()
+        }
+    }
+
+    fn shutting_down(node: Node) -> Node {
+        Node {
+            shutting_down: true,
+            ..node
+        }
+    }
+
+    #[test]
+    fn only_the_wait_for_an_offline_node_ends_at_the_join_timeout() {
+        // The shutdown attribute can remain for a moment after its node has left.
+        for offline in [Node::default(), shutting_down(Node::default())] {
+            let nodes = [online(), offline];
+            assert!(may_be_joining(&nodes[1], &nodes, Duration::ZERO));
+            assert!(!may_be_joining(&nodes[1], &nodes, JOIN_TIMEOUT));
+            assert!(may_be_joining(&nodes[0], &nodes, JOIN_TIMEOUT));
+        }
+    }
+
+    #[test]
+    fn the_primary_does_not_wait_while_its_last_replica_shuts_down() {
+        let nodes = [online(), Node::default(), shutting_down(online())];
+        for replica in &nodes[1..] {
+            assert!(!may_be_joining(replica, &nodes, Duration::ZERO));
+        }
+    }
 }

@@ -65,7 +65,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     Scenario {
         name: "services-restarted-in-turn",
-        story: "Corosync is restarted on the replica and at once on the primary, which waits for a switchover",
+        story: "Corosync is restarted on the primary before the replica has rejoined; the primary waits for a switchover",
         runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 3,
         script: &[call!(Primary, "restart_services {replica}"), Expect(PrimaryOn(Replica))],

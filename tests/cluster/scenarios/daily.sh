@@ -71,8 +71,11 @@ stop_and_start() {
 restart_services() {
     log='journalctl --unit baton-handover --cursor-file /run/handover.cursor'
     $log >/dev/null
-    ssh "$1" systemctl restart corosync
+    # A restarted Corosync becomes a member a second or two after systemctl returns. The pause puts the handover in that window.
+    ssh "$1" systemctl stop corosync
+    ssh "$1" 'sleep 2; systemctl start pacemaker' &
     systemctl restart corosync
+    wait $!
     prints 0 "$1 is primary" sh -c "journalctl --sync; $log"
     prints 0 'switchover;' ssh "$1" baton history 1
 }
