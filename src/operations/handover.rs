@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use super::recheck::SETTLE;
 use super::switchover::obstacles::forbidding_constraint;
 use super::switchover::{self, OldPrimary, Plan, drain};
 use super::{Answer, peer};
 use crate::cluster::admin::Standby;
 use crate::cluster::status::Node;
 use crate::cluster::topology::Topology;
+use crate::cluster::votes::Votes;
 use crate::code::Code;
 use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
@@ -28,26 +30,52 @@ pub(crate) fn run(limit: Duration) -> Result<Health> {
     let deadline = Deadline::after(SUCCESSOR_TIMEOUT);
     for database in context::database_names(limit) {
         let mut context = ClusterContext::find(Some(&database), limit)?;
+        if context.pacemaker_runs && context.primary().is_none() {
+            refresh_when_idle(&mut context, deadline);
+        }
+        await_spare_vote(&mut context, deadline);
         if context.topology() == Topology::DualPrimary {
             if let Err(error) = drain_before_shutdown(&mut context, deadline) {
                 output::say(&format!("This node is not drained: {error}"));
             }
             continue;
         }
-        // A shutdown waits only if the roles are unclear.
-        if context.primary().is_none() {
-            context.settle()?;
-        }
         if context.last_primary().as_ref() != Some(&context.own_name) {
             continue;
         }
         match await_successor(&mut context, deadline) {
-            Ok(Answer::Yes(plan)) => drop(switchover::move_primary(&mut context, &plan)),
+            Ok(Answer::Yes(plan)) => {
+                if let Err(error) = switchover::move_primary(&mut context, &plan) {
+                    output::say(&error.to_string());
+                }
+            }
             Ok(Answer::No(reason)) => output::say(&reason),
             Err(error) => output::say(&error.to_string()),
         }
     }
     Ok(Health::Fine)
+}
+
+/// While a node joins, Pacemaker may not respond or may omit running resources, and a move would wait for that node's start.
+fn refresh_when_idle(context: &mut ClusterContext, deadline: Deadline) {
+    context.await_idle(SETTLE.min(deadline.remaining()));
+    let _ = context.wait_until("Pacemaker's status", SETTLE.min(deadline.remaining()), |_| Ok(Some(())));
+}
+
+/// Gives an offline node time to rejoin if the database would otherwise lose quorum when this node leaves.
+fn await_spare_vote(context: &mut ClusterContext, deadline: Deadline) {
+    while deadline.age() < JOIN_TIMEOUT
+        && context.last_primary().is_some()
+        && !context.status().is_ok_and(|status| has_shutdown(&status.nodes))
+        && Votes::ask(&context.tools).is_ok_and(lacks_spare_vote)
+    {
+        deadline.pause(POLL_INTERVAL);
+        refresh_when_idle(context, deadline);
+    }
+}
+
+fn lacks_spare_vote(votes: Votes) -> bool {
+    !votes.two_node && votes.here == votes.needed && votes.here < votes.expected
 }
 
 /// Moves the clients of a dual-primary node by a standby, which only the stop of Pacemaker ends.
@@ -83,7 +111,7 @@ fn wait_for_joiner(context: &mut ClusterContext, deadline: Deadline) -> bool {
     let is_expected = has_joining_node(context, deadline.age()).unwrap_or(true);
     if is_expected {
         deadline.pause(POLL_INTERVAL);
-        let _ = context.refresh();
+        refresh_when_idle(context, deadline);
     }
     is_expected
 }
@@ -108,12 +136,16 @@ fn has_joining_node(context: &ClusterContext, waited: Duration) -> Result<bool> 
     Ok(false)
 }
 
-/// When all nodes stop, the primary must not outlast its replicas. A shutdown of any node therefore ends the wait for offline ones.
 fn may_be_joining(node: &Node, all_nodes: &[Node], waited: Duration) -> bool {
     if node.online {
         return !node.shutting_down;
     }
-    waited < JOIN_TIMEOUT && !all_nodes.iter().any(|it| it.online && it.shutting_down)
+    waited < JOIN_TIMEOUT && !has_shutdown(all_nodes)
+}
+
+/// When all nodes stop, the primary must not outlast its replicas. A shutdown of any node therefore ends the wait for offline ones.
+fn has_shutdown(nodes: &[Node]) -> bool {
+    nodes.iter().any(|node| node.online && node.shutting_down)
 }
 
 #[cfg(test)]

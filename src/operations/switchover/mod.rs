@@ -303,7 +303,8 @@ fn catch_up(context: &mut ClusterContext, plan: &Plan) -> Result<bool> {
     let mut was_behind = false;
     Deadline::after(CATCH_UP).poll(&format!("the catch-up of {node}"), Duration::from_secs(1), || {
         // Pacemaker may be busy for a moment.
-        let Ok(overview) = context.refresh().and_then(|()| context.overview()) else {
+        let overview = context.refresh().and_then(|()| context.overview());
+        let (Ok(overview), Ok(_)) = (overview, &context.cluster) else {
             return Ok(None);
         };
         if context.primary().as_ref() != Some(&plan.from) {

@@ -3,7 +3,7 @@
 use lab::family::{Family, both};
 
 use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, dual_primary, release, test};
-use crate::script::Expect::{APrimary, NoFailover, PrimaryOn, Prints};
+use crate::script::Expect::{APrimary, NewPrimary, NoFailover, PrimaryOn, Prints};
 use crate::script::Step::{Baton, CleanUp, Expect, In, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
 
@@ -69,5 +69,25 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 3,
         script: &[call!(Primary, "restart_services {replica}"), Expect(PrimaryOn(Replica))],
+    },
+    Scenario {
+        name: "services-restarted-on-three-nodes",
+        story: "Corosync is restarted node after node; the second replica keeps the quorum until the first is back",
+        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        bound: 3,
+        script: &[
+            call!(Primary, "restart_on_three_nodes {replica} {sibling}"),
+            Expect(NewPrimary),
+        ],
+    },
+    Scenario {
+        name: "dual-services-restarted-in-turn",
+        story: "Corosync is restarted on both nodes of a dual-primary pair; the second one serves until the first is back",
+        runs: dual_primary::ON_BOTH,
+        bound: 3,
+        script: &[
+            call!(Primary, "restart_dual_primary {replica}"),
+            Expect(PrimaryOn(Replica)),
+        ],
     },
 ];

@@ -67,15 +67,44 @@ stop_and_start() {
     prints 0 '"changed": false' baton start --json
 }
 
-# REPLICA
-restart_services() {
+# NODE SECONDS: a restarted Corosync becomes a member a second or two after systemctl returns. This extends that window.
+restart_slowly() {
+    ssh "$1" systemctl stop corosync
+    ssh "$1" systemd-run --on-active="$2" --timer-property=AccuracySec=100ms systemctl start pacemaker
+}
+
+# REPLICA TEXT: restarts the services of the primary, whose handover must print this text.
+restart_primary() {
     log='journalctl --unit baton-handover --cursor-file /run/handover.cursor'
     $log >/dev/null
-    # A restarted Corosync becomes a member a second or two after systemctl returns. The pause puts the handover in that window.
-    ssh "$1" systemctl stop corosync
-    ssh "$1" 'sleep 2; systemctl start pacemaker' &
     systemctl restart corosync
-    wait $!
-    prints 0 "$1 is primary" sh -c "journalctl --sync; $log"
+    prints 0 "$2" sh -c "journalctl --sync; $log"
     prints 0 'switchover;' ssh "$1" baton history 1
+}
+
+# REPLICA
+restart_services() {
+    restart_slowly "$1" 2
+    restart_primary "$1" "$1 is primary"
+}
+
+quorum_losses() {
+    sed -n '/within the non-primary component/p' /var/log/corosync/corosync.log
+}
+
+# REPLICA REPLICA
+restart_on_three_nodes() {
+    before=$(quorum_losses)
+    restart_slowly "$1" 3
+    ssh "$2" systemctl restart corosync
+    test "$(quorum_losses)" = "$before"
+    restart_primary "$1" 'is primary: writes paused'
+}
+
+# PEER
+restart_dual_primary() {
+    restart_slowly "$1" 2
+    systemctl stop corosync
+    prints 0 "is running on: $1" ssh "$1" crm_resource --resource db-ip --locate
+    systemctl start pacemaker
 }
