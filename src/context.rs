@@ -107,7 +107,14 @@ impl ClusterContext {
 
     /// What Pacemaker says.
     pub(crate) fn status(&self) -> Result<&Status> {
-        self.cluster.as_ref().map_err(|error| Error::State(error.to_string()))
+        let cause = if self.pacemaker_runs {
+            "Pacemaker is starting, stopping or busy, so try again: "
+        } else {
+            ""
+        };
+        self.cluster
+            .as_ref()
+            .map_err(|error| Error::State(format!("{cause}{error}")))
     }
 
     /// Looks again at what Pacemaker says.

@@ -7,6 +7,7 @@ use super::consent::{Consent, end_dry_run};
 use super::outcome::{self, ChangeReport, Parameter};
 use crate::cluster::cib_patch::{self, Edits};
 use crate::cluster::configuration::Resource;
+use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
@@ -121,13 +122,16 @@ fn printable(resource: &Resource, name: &str) -> Option<String> {
 fn change(context: &mut ClusterContext, edits: &Edits, consent: Consent) -> Result<Health> {
     context.require_quorum()?;
     let (old, new) = (context.resource.clone(), plan::apply(&context.resource, edits));
+    let members = context.overview().map(|overview| overview.members).unwrap_or_default();
     let is_running = !old.is_disabled()
         || !context.running_nodes().is_empty()
-        || context
-            .overview()
-            .is_ok_and(|it| it.members.iter().any(|member| member.transition().is_some()));
+        || members.iter().any(|member| member.transition().is_some());
     let needs_restart = is_running && startup_settings(&old).ok() != Some(startup_settings(&new)?);
-    outcome::details().restart_needed = Some(needs_restart);
+    let is_restart_pending = members.iter().any(|member| member.has(Code::RestartNeeded));
+    outcome::details().restart_needed = Some(needs_restart || is_restart_pending);
+    if is_restart_pending && !needs_restart {
+        output::say("An earlier change still needs a rolling restart: baton restart");
+    }
     if edits.is_empty() {
         output::say("The parameters have these values already. Nothing was changed.");
         return Ok(Health::Fine);
@@ -154,7 +158,7 @@ fn change(context: &mut ClusterContext, edits: &Edits, consent: Consent) -> Resu
     if needs_restart {
         output::say("This takes effect after a rolling restart: baton restart");
     } else {
-        output::say("No restart is needed.");
+        output::say("This change needs no restart.");
     }
     if consent.dry_run {
         return Ok(end_dry_run());

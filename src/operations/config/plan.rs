@@ -22,6 +22,8 @@ const BREAK_REPLICATION: [&str; 4] = [
     "--disable-log-bin",
     "--skip-networking",
 ];
+/// With the value 1, these node attributes make Pacemaker stop, ignore or fence a node.
+const PACEMAKER_ATTRIBUTES: [&str; 4] = ["standby", "maintenance", "shutdown", "terminate"];
 
 #[derive(Default)]
 pub(super) struct Verdict {
@@ -77,6 +79,8 @@ fn validate(param: &Param, value: &str) -> Result<()> {
         format!("needs a value. To use its default: baton config reset {name}")
     } else if value.len() > MAX_VALUE_BYTES || value.contains(char::is_control) {
         format!("must be one line of at most {MAX_VALUE_BYTES} bytes")
+    } else if name == "reader_attribute" && (PACEMAKER_ATTRIBUTES.contains(&value) || value.starts_with("master-")) {
+        format!("cannot be {value}, which is one of Pacemaker's own node attributes")
     } else if is_timeout && parse_time(value).is_some_and(|time| time < MIN_TIMEOUT) {
         format!("must be at least {}ms, not {value}", MIN_TIMEOUT.as_millis())
     } else {
@@ -157,7 +161,24 @@ pub(super) fn judge(context: &ClusterContext, edits: &Edits) -> Verdict {
             ));
         }
     }
+    let affects_port = edits.contains_key("additional_parameters") || edits.contains_key("replication_port");
+    if affects_port && context.topology().has_replication() {
+        verdict.refusals.extend(port_mismatch(&apply(&context.resource, edits)));
+    }
     verdict
+}
+
+fn port_mismatch(resource: &Resource) -> Option<String> {
+    let options = resource.parameters.get("additional_parameters")?.replace('=', " ");
+    let port = options.rsplit_once("--port ")?.1.split_whitespace().next()?;
+    let param = find(resource, "replication_port").ok()?;
+    let expected = resource
+        .parameters
+        .get(param.name)
+        .map_or(param.default, String::as_str);
+    (port != expected).then(|| {
+        format!("Replicas connect to port {expected}, not {port}. Run `baton stop`, and set --port and replication_port together.")
+    })
 }
 
 fn refusal(context: &ClusterContext, name: &str, value: Option<&str>) -> Option<String> {
@@ -247,6 +268,7 @@ mod tests {
             ("max_lag = 9s", "without spaces"),
             ("max_lag=", "baton config reset max_lag"),
             ("hang_timeout=0", "at least 500ms"),
+            ("reader_attribute=terminate", "Pacemaker's own"),
             ("user=a\nb", "one line"),
             ("replication_passwd s3cret", "replication_password_file"),
         ] {
