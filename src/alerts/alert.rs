@@ -121,6 +121,7 @@ impl Alert {
 
 pub(super) fn promotion_title(promotion: &Promotion) -> String {
     let loss = match promotion.proven {
+        true if promotion.had_errant_transactions => "no commit was lost, but errant transactions have spread",
         true => "nothing was lost",
         false => "TRANSACTIONS MAY HAVE BEEN LOST",
     };

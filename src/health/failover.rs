@@ -262,9 +262,13 @@ pub(super) fn describe(
     };
     let mut applying = prediction.successors.clone();
     applying.retain(|node| overview.member(node).is_some_and(|member| member.backlog.is_some()));
+    let is_errant = |node: &String| overview.member(node).is_some_and(Member::has_errant_transactions);
     match primary {
         Some(primary) if service == Service::PrimaryLost => {
             format!("{successor} takes over as soon as {primary} is fenced{loss}.")
+        }
+        Some(_) if prediction.successors.iter().any(is_errant) => {
+            format!("A failover now promotes {successor} and spreads its errant transactions{loss}.")
         }
         Some(_) if loss.is_empty() => format!("A failover now loses nothing: {successor} takes over."),
         Some(_) => format!("A failover now promotes {successor}{loss}."),

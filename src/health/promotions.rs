@@ -41,6 +41,12 @@ pub(crate) fn outcome(promotion: &Promotion) -> String {
     let mut parts = vec![promotion.cause.clone()];
     match (&promotion.from, promotion.proven) {
         (None, _) => {}
+        (Some(_), true) if promotion.had_errant_transactions => {
+            parts.push(format!(
+                "no commit was lost, but {} had errant transactions, which the other nodes replicate",
+                promotion.to
+            ));
+        }
         (Some(_), true) => parts.push("nothing was lost".to_owned()),
         (Some(_), false) => parts.push("transactions may have been lost".to_owned()),
     }

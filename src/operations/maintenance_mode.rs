@@ -151,7 +151,7 @@ fn manual_changes(context: &ClusterContext, overview: &Overview, later: &Overvie
             (Some(member), _) if context.is_primary(&node) && !member.is_writable() => {
                 found.push("the primary's server is read-only, which counts as a failure".to_owned());
             }
-            (Some(member), None) if member.has_stopped_applier() => found.push("replication is stopped".to_owned()),
+            (Some(member), None) if member.has_stopped_thread() => found.push("replication is stopped".to_owned()),
             _ => {}
         }
         warnings.extend(found.iter().map(|text| format!("{node}: {text}.")));

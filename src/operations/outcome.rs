@@ -38,7 +38,7 @@ pub(crate) struct Details {
     /// Only from `config` and `config show`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) parameters: Option<Vec<Parameter>>,
-    /// Only from `config set` and `config reset`: whether the change takes effect at the next `baton restart`.
+    /// Only from `config set` and `config reset`: whether this change, or an earlier one, takes effect only at the next `baton restart`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) restart_needed: Option<bool>,
     /// Only from `maintenance`: whether the database is unmanaged on any node now.

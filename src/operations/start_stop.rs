@@ -6,17 +6,20 @@ use super::consent::{Consent, end_dry_run};
 use super::maintenance_mode::unmanaged_nodes;
 use super::standby::{await_service, await_shutdown, await_startup};
 use crate::cluster::cib_patch::{self, Edits};
+use crate::cluster::status::Status;
 use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::summary::summarize;
 use crate::health::{Health, text};
-use crate::mysql::admin::overview::{Member, Overview};
-use crate::output::{self, Colour, Ticker};
+use crate::mysql::admin::overview::Member;
+use crate::output::{self, Ticker};
 
 /// How long `baton start` waits for a primary once the servers are up, and no backlog is being applied.
 const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long it waits for nodes that are booting.
+const MEMBERSHIP_TIMEOUT: Duration = Duration::from_secs(60);
 const TARGET_ROLE: &str = "target-role";
 
 pub(crate) fn stop(context: &mut ClusterContext, consent: Consent) -> Result<Health> {
@@ -52,30 +55,19 @@ pub(crate) fn stop(context: &mut ClusterContext, consent: Consent) -> Result<Hea
 }
 
 fn warn_before_stop(context: &ClusterContext) -> Result<()> {
-    // The later reading of the primary has all that a replica can have received from it.
-    let (overview, later) = (context.overview()?, context.overview()?);
-    let primary = context
-        .primary()
-        .filter(|_| context.topology() == Topology::SinglePrimary);
-    let primary = primary.and_then(|node| later.member(&node));
-    for member in &overview.members {
-        let node = &member.node;
+    for member in &context.overview()?.members {
         if member.has(Code::Rebuilding) || member.has(Code::SelfHealing) {
             output::say(&format!(
-                "The rebuild of {node} is not finished, and will have to be repeated."
+                "The rebuild of {} is not finished, and will have to be repeated.",
+                member.node
             ));
-        } else if primary.is_some_and(|primary| Overview::surplus(member, primary).is_some()) {
-            let warning = format!(
-                "{node} has errant transactions, which can block the promotion at the next start. Before that, run: baton standby {node}"
-            );
-            output::say_painted(Colour::Yellow, &warning);
         }
     }
     Ok(())
 }
 
 pub(crate) fn start(context: &mut ClusterContext, consent: Consent) -> Result<Health> {
-    context.settle()?;
+    await_membership(context)?;
     context.require_quorum()?;
     let (mut nodes, unmanaged) = (context.nodes(), unmanaged_nodes(context));
     nodes.retain(|node| context.is_ready(node) && !unmanaged.contains(node));
@@ -111,6 +103,22 @@ pub(crate) fn start(context: &mut ClusterContext, consent: Consent) -> Result<He
     } else {
         summary.state
     })
+}
+
+/// After a boot, Pacemaker first elects a coordinator, and may then adopt another node's configuration.
+fn await_membership(context: &mut ClusterContext) -> Result<()> {
+    let has_formed = |status: &Status| status.quorum && status.nodes.iter().all(|node| !node.pending && !node.unclean);
+    if context.pacemaker_runs && !context.status().is_ok_and(has_formed) {
+        output::say("Waiting for the nodes to join the cluster.");
+        let formed = context.wait_until("quorum", MEMBERSHIP_TIMEOUT, |context| {
+            Ok(has_formed(context.status()?).then_some(()))
+        });
+        // The caller explains a missing quorum.
+        if !matches!(formed, Err(Error::Timeout { .. })) {
+            formed?;
+        }
+    }
+    context.reread_resource()
 }
 
 /// Returns whether there is a primary, and all of these nodes are in service.

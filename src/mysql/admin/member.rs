@@ -49,6 +49,11 @@ impl Member {
         self.link().is_some_and(|link| link.applier == Thread::Stopped)
     }
 
+    pub(crate) fn has_stopped_thread(&self) -> bool {
+        self.link()
+            .is_some_and(|link| [link.receiver, link.applier].contains(&Thread::Stopped))
+    }
+
     /// Whether its applier is working on a backlog.
     pub(crate) fn is_applying(&self) -> bool {
         let has_backlog = self
@@ -62,6 +67,14 @@ impl Member {
     pub(crate) fn is_consistent_replica(&self) -> bool {
         let is_whole = self.link().is_some_and(|link| link.filter.is_none());
         self.replicates() && is_whole && !self.needs_rebuild()
+    }
+
+    /// Also while its agent reports another problem.
+    pub(crate) fn has_errant_transactions(&self) -> bool {
+        let (Ok(server), Some(errant)) = (&self.server, self.status.as_ref().and_then(|it| it.errant.as_ref())) else {
+            return self.has(Code::ErrantTransactions);
+        };
+        errant.has_writes() && server.gtids.covers(&errant.after)
     }
 
     pub(crate) fn damage(&self) -> Option<&FileDamage> {

@@ -7,7 +7,7 @@ use crate::cluster::configuration::Resource;
 use crate::mysql::admin::gather::silent;
 use crate::mysql::config;
 use crate::mysql::decide::tests::{epoch, gtids, server};
-use crate::mysql::state::{Acker, Request};
+use crate::mysql::state::{Acker, ErrantRange, Request};
 use crate::mysql::state::{Thread, ThreadError};
 
 #[derive(Debug, Clone, Copy)]
@@ -52,6 +52,7 @@ pub(crate) fn healthy(resource: &Resource, replicas: &[&str]) -> Overview {
         source: Some("n1".to_owned()),
         acknowledges: true,
         status: Some(AckerStatus {
+            errant: None,
             last_epoch: None,
             acker: acker.clone(),
             request: Request::Number(1),
@@ -149,4 +150,24 @@ fn a_refused_promotion_is_outdated_once_the_node_follows_a_writable_primary() {
             is_kept
         );
     }
+}
+
+#[test]
+fn errant_transactions_do_not_block_a_sibling_unless_the_server_has_written_more_since() {
+    let takeover_of_n3 = |history_of_n2| {
+        let mut overview = healthy(&Resource::default(), &["n2", "n3"]);
+        overview.members[2].server.as_mut().unwrap().gtids = gtids("0-1-7", "0-1-7", "0-1-7");
+        let n2 = &mut overview.members[1];
+        n2.server.as_mut().unwrap().gtids = gtids(history_of_n2, "0-1-5", "0-1-5");
+        n2.status.as_mut().unwrap().errant = Some(ErrantRange {
+            before: Position::default(),
+            after: Position::parse("0-2-6").unwrap(),
+        });
+        overview.without(&["n1"]).remove(1).1
+    };
+    assert_eq!(takeover_of_n3("0-1-5,0-2-6"), Takeover::Safe);
+    assert!(matches!(
+        takeover_of_n3("0-1-5,0-2-7"),
+        Takeover::Refused(Reason::Diverged { .. })
+    ));
 }

@@ -3,7 +3,7 @@
 use super::reason::Reason;
 use crate::mysql::config::{Loss, Policy};
 use crate::mysql::gtid::GtidState;
-use crate::mysql::state::{AckerStatus, Damage, Epoch, PositionReport, Record, ReportedPosition, Server};
+use crate::mysql::state::{AckerStatus, Damage, Epoch, ErrantRange, PositionReport, Record, ReportedPosition, Server};
 
 /// Why this node may lack something that counts of `epoch`; none: it has everything.
 pub(crate) fn incompleteness(server: &Server, record: &Record, epoch: &Epoch, own_name: &str) -> Option<Reason> {
@@ -33,16 +33,21 @@ pub(crate) fn incompleteness(server: &Server, record: &Record, epoch: &Epoch, ow
 /// The report of a node whose agent does not speak, from what its server answers and its agent published last.
 pub(crate) fn report_for(
     node: &str,
-    server: Server,
+    server: &Server,
     status: Option<&AckerStatus>,
     epoch: Option<&Epoch>,
 ) -> PositionReport {
     let is_quarantined = status.is_some_and(|status| status.quarantined || status.predates(node, epoch));
     let is_complete = epoch.is_none_or(|epoch| {
         let acker = status.map(|status| &status.acker).zip(epoch.ackers.get(node));
-        epoch.node != node && acker.is_some_and(|(acker, listed)| acker.is_complete(*listed, epoch.number, &server))
+        epoch.node != node && acker.is_some_and(|(acker, listed)| acker.is_complete(*listed, epoch.number, server))
     });
     let last_epoch = status.and_then(|status| status.last_epoch.clone());
+    let was_primary = epoch.is_some_and(|epoch| epoch.node == node);
+    let errant = status
+        .filter(|_| !was_primary)
+        .and_then(|status| status.errant.as_ref());
+    let gtids = reported_gtids(server, errant);
     PositionReport {
         has_restarted: false,
         // A primary does not update its status.
@@ -50,10 +55,21 @@ pub(crate) fn report_for(
         epoch: epoch.map_or(0, |epoch| epoch.number),
         position: match is_complete {
             _ if is_quarantined => ReportedPosition::Quarantined,
-            true => ReportedPosition::Complete(server.gtids),
-            false => ReportedPosition::Incomplete(server.gtids),
+            true => ReportedPosition::Complete(gtids),
+            false => ReportedPosition::Incomplete(gtids),
         },
         number: 0,
+    }
+}
+
+/// What a candidate is compared with: it need not have errant transactions, nor be blocked by them. A range is ignored once
+/// the server has written more, because it may have done so as a primary.
+pub(crate) fn reported_gtids(server: &Server, errant: Option<&ErrantRange>) -> GtidState {
+    match errant.filter(|errant| errant.after == server.own_transactions()) {
+        Some(errant) => server
+            .gtids
+            .without_own(server.server_id, &server.server_uuid, &errant.before),
+        None => server.gtids.clone(),
     }
 }
 

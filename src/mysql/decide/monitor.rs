@@ -4,7 +4,7 @@ use super::connectivity::Connectivity;
 use super::reason::Reason;
 use super::score;
 use crate::mysql::config::Policy;
-use crate::mysql::state::{Answer, Disk, Epoch, Link, Record, Role, Seen, Series, Server, Thread};
+use crate::mysql::state::{Answer, Disk, Epoch, ErrantRange, Link, Record, Role, Seen, Series, Server, Thread};
 use crate::ocf::OcfCode;
 
 /// What becomes of this node's promotion score.
@@ -319,11 +319,9 @@ pub(crate) fn may_take_over(link: &Link, reason: &Reason, prospect: &Prospect, p
 
 /// A replica writes nothing of its own. If somebody did, the other nodes do not have it.
 pub(super) fn written_here(server: &Server, link: &Link, record: &Record) -> Option<Reason> {
-    let now = server.own_transactions();
-    let known = record.own_transactions.as_ref()?;
-    (now != *known && !record.dropped_tail).then(|| Reason::WrittenOnReplica {
+    ErrantRange::of(server, record).map(|errant| Reason::WrittenOnReplica {
         primary: link.source.clone(),
-        extra: now,
+        extra: errant.after,
     })
 }
 
@@ -346,6 +344,9 @@ fn unattached(server: &Server, view: &View<'_>) -> Verdict {
         // There is a primary, or nobody knows: this node must follow it first.
         (Some(_), Prospect::Unknown) => Score::Keep,
         (Some(epoch), _) if epoch.node == view.own_name => Score::Set(score::LAST_PRIMARY),
+        (Some(_), _) if ErrantRange::of(server, view.record).is_some_and(|it| it.has_writes()) => {
+            Score::Set(score::LAST_RESORT)
+        }
         (Some(_), _) => Score::Set(score::RESTARTED_COMPLETE),
     };
     Verdict::replica(None, score)

@@ -54,7 +54,7 @@ pub(crate) fn takeover(
         ..Record::default()
     };
     let report = |other: &Candidate<'_>| {
-        let report = report_for(other.node, other.server.clone(), other.status, epoch);
+        let report = report_for(other.node, other.server, other.status, epoch);
         // What the last primary has is known to its own agent alone. Until that objects, nothing is missing there.
         match epoch.is_some_and(|epoch| epoch.node == other.node) && !other.incomplete {
             true => PositionReport {

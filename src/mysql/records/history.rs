@@ -41,6 +41,9 @@ pub(crate) struct Promotion {
     /// Milliseconds of the pause before the timeline: the timeout that detected the failure, or the drain of a switchover. 0 in entries of earlier releases.
     #[serde(default)]
     pub(crate) before_phases_ms: u64,
+    /// Only if the new primary had errant transactions, which the other nodes then replicate.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) had_errant_transactions: bool,
 }
 
 /// The part of a promotion that ends with a phase.
@@ -83,6 +86,7 @@ impl Promotion {
             to: epoch.node.clone(),
             cause: epoch.cause.clone(),
             proven: epoch.proven,
+            had_errant_transactions: epoch.had_errant_transactions,
             phases,
             before_phases_ms: u64::try_from(undetected.as_millis()).unwrap_or_default(),
         };

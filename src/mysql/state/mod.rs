@@ -226,6 +226,27 @@ pub(crate) struct AckerStatus {
     /// [`Record::last_epoch`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) last_epoch: Option<EpochId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) errant: Option<ErrantRange>,
+}
+
+/// A replica's own transactions before and after it was written to.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct ErrantRange {
+    pub(crate) before: Position,
+    pub(crate) after: Position,
+}
+
+impl ErrantRange {
+    pub(crate) fn of(server: &Server, record: &Record) -> Option<ErrantRange> {
+        let (before, after) = (record.own_transactions.clone()?, server.own_transactions());
+        (before != after && !record.dropped_tail).then_some(ErrantRange { before, after })
+    }
+
+    /// False if the positions differ only because the server has a new ID.
+    pub(crate) fn has_writes(&self) -> bool {
+        !self.before.reaches(&self.after)
+    }
 }
 
 impl AckerStatus {

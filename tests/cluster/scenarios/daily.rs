@@ -3,7 +3,7 @@
 use lab::family::{Family, both};
 
 use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, dual_primary, release, test};
-use crate::script::Expect::{APrimary, NewPrimary, NoFailover, PrimaryOn, Prints};
+use crate::script::Expect::{APrimary, Answers, NewPrimary, NoFailover, PrimaryOn, Prints};
 use crate::script::Step::{Baton, CleanUp, Expect, In, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
 
@@ -35,15 +35,37 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         runs: dual_primary::ON_BOTH,
         bound: 2,
         script: &[
-            call!(Primary, "baton maintenance on; baton maintenance off"),
+            call!(
+                Primary,
+                "baton maintenance on; baton maintenance off; baton maintenance on"
+            ),
             CleanUp,
+            Sql(Primary, both("STOP REPLICA IO_THREAD")),
+            call!(
+                Primary,
+                "prints 3 '{primary}: replication is stopped' baton maintenance off"
+            ),
+            Sql(Primary, both("START REPLICA IO_THREAD")),
+            Baton(Primary, "maintenance off"),
             call!(Replica, "stop_and_start {primary} 'needs both'"),
             Expect(APrimary),
         ],
     },
     Scenario {
+        name: "started-during-boot",
+        story: "`baton start` is run before the other node has joined, and waits for it",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 2,
+        script: &[
+            Write(1),
+            CleanUp,
+            call!(Primary, "start_before_quorum {replica}"),
+            Expect(APrimary),
+        ],
+    },
+    Scenario {
         name: "maintenance-with-errant-write",
-        story: "the end of maintenance mode warns about a write on the replica",
+        story: "the end of maintenance mode warns about a write on the replica, which neither blocks a restart nor spreads",
         runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 5,
         script: &[
@@ -58,7 +80,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             call!(Primary, "prints 3 'SET ASIDE' baton maintenance off"),
             CleanUp,
             Baton(Primary, "maintenance off --yes"),
-            call!(Primary, "prints 0 'baton standby {replica}' baton stop --dry-run"),
+            Baton(Primary, "stop --yes"),
+            call!(Primary, "prints 1 '{primary} is primary' baton start"),
+            Expect(Answers(
+                Primary,
+                both("SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name = 'by_hand'"),
+                "0",
+            )),
             Baton(Replica, "rebuild {replica} --discard-old --yes"),
             WITH_SELF_HEALING,
         ],

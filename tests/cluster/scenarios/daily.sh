@@ -29,6 +29,7 @@ refusals_and_dry_runs() {
     prints 1 'Nothing was changed' baton config set binary=/bin/true
     prints 1 'wrapper script' baton config set binary=/usr/bin/mysqld_safe
     prints 1 'break replication' baton config set additional_parameters=--server_id=7
+    prints 1 'connect to port 3306' baton config set additional_parameters=--port=3307
     prints 1 'is a virtual IP' baton config set "node_addresses=$1=${VIP:?}"
     prints 1 'the same server' baton config set "node_addresses=$1=$(crm_node --name)"
     install /bin/true /etc/local-hook
@@ -71,6 +72,15 @@ stop_and_start() {
 restart_slowly() {
     ssh "$1" systemctl stop corosync
     ssh "$1" systemd-run --on-active="$2" --timer-property=AccuracySec=100ms systemctl start pacemaker
+}
+
+# REPLICA
+start_before_quorum() {
+    baton stop --yes
+    systemctl stop corosync
+    restart_slowly "$1" 5
+    systemctl start pacemaker
+    prints 0 'Waiting for the nodes to join' baton start
 }
 
 # REPLICA TEXT: restarts the services of the primary, whose handover must print this text.

@@ -38,6 +38,10 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 ],
             )),
             Expect(NoFailover(1)),
+            Shell(
+                Primary,
+                both("for _ in $(seq 20); do baton status | grep 'loses nothing: {sibling} takes over' || exit; done"),
+            ),
             // Else the last commit may be on that replica alone, which is the next scenario.
             Pause,
             Expect(CaughtUp(Sibling)),

@@ -58,14 +58,20 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // Nobody else could, and it has all that clients were told of.
         name: "pair-replica-written",
         story: "somebody writes on the replica, and the primary's node is lost: the replica takes over all the same",
-        runs: &[release(MARIADB, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 10,
         script: &[
             FENCED_NODES_STAY_OFF,
             Sql(Replica, ERRANT_TRANSACTION),
             Expect(Says(Replica, both("does not have"))),
+            Expect(Prints(Primary, "baton status", &[both("spreads its errant")])),
             Hit(Primary, PowerOff),
             Expect(NewPrimary),
+            Expect(Prints(
+                Replica,
+                "baton history 1 --json",
+                &[both(r#""had_errant_transactions": true"#)],
+            )),
             CleanUp,
             FENCED_NODES_REBOOT,
             Hit(Primary, PowerOn),

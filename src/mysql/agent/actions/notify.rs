@@ -9,8 +9,10 @@ use super::undemoted::has_ended;
 use crate::error::{Error, Result};
 use crate::mysql::agent::replication::{ackers, acknowledge, follow};
 use crate::mysql::agent::resource::Resource;
-use crate::mysql::decide::completeness::incompleteness;
-use crate::mysql::state::{Answer, Epoch, Liveness, PositionReport, Record, ReportedPosition, Role, Seen, Server};
+use crate::mysql::decide::completeness::{incompleteness, reported_gtids};
+use crate::mysql::state::{
+    Answer, Epoch, ErrantRange, Liveness, PositionReport, Record, ReportedPosition, Role, Seen, Server,
+};
 use crate::ocf::notify::Moment;
 use crate::ocf::{Outcome, log};
 
@@ -90,13 +92,7 @@ fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedP
     }
     let incomplete = epoch.and_then(|epoch| incompleteness(&server, &record, epoch, resource.cluster.own_name()));
     let number = next_number(resource, &server, &record, epoch);
-    // What somebody wrote on this replica is not for the others.
-    let known = record.own_transactions.as_ref().filter(|_| !record.dropped_tail);
-    let gtids = match known {
-        Some(known) => server.gtids.without_own(server.server_id, &server.server_uuid, known),
-        None => server.gtids,
-    };
-    let gtids = gtids.in_short();
+    let gtids = reported_gtids(&server, ErrantRange::of(&server, &record).as_ref()).in_short();
     let position = match incomplete {
         None => ReportedPosition::Complete(gtids),
         Some(reason) => {

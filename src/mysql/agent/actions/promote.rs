@@ -15,7 +15,9 @@ use crate::mysql::decide::score;
 use crate::mysql::decide::start::risk;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::Database;
-use crate::mysql::state::{Acker, Epoch, Hook, LogFile, Record, ReportedPosition, Risk, Role, Server, Thread};
+use crate::mysql::state::{
+    Acker, Epoch, ErrantRange, Hook, LogFile, Record, ReportedPosition, Risk, Role, Server, Thread,
+};
 use crate::ocf::{OcfCode, Outcome, log};
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
@@ -308,6 +310,7 @@ fn next_epoch(resource: &Resource<'_>, server: &Server, candidacy: &Candidacy, p
         proven: proof.proven,
         unproven_before: ended.map_or(0, Epoch::last_unproven),
         evidence: proof.evidence,
+        had_errant_transactions: ErrantRange::of(server, &record).is_some_and(|it| it.has_writes()),
         ackers: candidacy.first_ackers(),
         required: candidacy.first_required(server.semi_sync.most),
         baseline: position.clone(),

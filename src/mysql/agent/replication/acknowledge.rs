@@ -8,7 +8,7 @@ use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::ackers::{AckerStep, acker_step};
 use crate::mysql::decide::completeness::with_epoch;
 use crate::mysql::node::Database;
-use crate::mysql::state::{AckerStatus, Epoch, Link, RelayLog, Request, Server, Thread};
+use crate::mysql::state::{AckerStatus, Epoch, ErrantRange, Link, RelayLog, Request, Server, Thread};
 use crate::ocf::log;
 use crate::sys::deadline::Deadline;
 
@@ -38,7 +38,7 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
     // The usual case needs no question to the cluster.
     if acknowledges && is_fit && !record.dropped_tail {
         note_relay_log(resource, server)?;
-        publish(resource, Request::Number(record.acker.number))?;
+        publish(resource, Some(server), Request::Number(record.acker.number))?;
         return Ok(false);
     }
     if record.acker.relay_log.is_some() && !record.acker.has_all_received(server) {
@@ -46,6 +46,7 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
         resource.remember(|record| record.acker.relay_log = None)?;
     }
     if !acknowledges && !policy.semi_sync {
+        publish(resource, Some(server), Request::Number(record.acker.number))?;
         return Ok(false);
     }
     let Some(epoch) = resource.cluster.epoch()? else {
@@ -59,8 +60,8 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
         })?;
     }
     match acker_step(server, &record, &epoch, resource.cluster.own_name(), policy) {
-        AckerStep::Continue => publish(resource, Request::Number(record.acker.number))?,
-        AckerStep::Ask(request) => publish(resource, request)?,
+        AckerStep::Continue => publish(resource, Some(server), Request::Number(record.acker.number))?,
+        AckerStep::Ask(request) => publish(resource, Some(server), request)?,
         AckerStep::Start(number) => start(resource, server, &epoch, number)?,
         AckerStep::Stop => stop(resource, &epoch)?,
     }
@@ -72,7 +73,7 @@ fn start(resource: &Resource<'_>, server: &Server, epoch: &Epoch, number: u64) -
     resource.remember(|record| record.acker.begin(number, epoch.number, relay_log))?;
     switch(resource, resource.server.connect()?.as_mut(), true)?;
     log::info(&format!("this node is now a semi-sync replica (registration {number})"));
-    publish(resource, Request::Number(number))?;
+    publish(resource, Some(server), Request::Number(number))?;
     // The receiver is a new one. If somebody stopped the applier before the next monitor, nothing would show that the relay log is
     // still the same.
     let server = resource.observe()?;
@@ -90,12 +91,13 @@ fn stop(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
     if server.semi_sync.replica_acknowledges {
         // Its applier is stopped: a restart of the receiver would delete what it received.
         log::warning("this node remains a semi-sync replica until it reconnects to its source");
-        return publish(resource, Request::Number(record.acker.number));
+        return publish(resource, Some(&server), Request::Number(record.acker.number));
     }
     log::info("this node is no longer a semi-sync replica, until the primary lists it again");
     let next = record.acker.next(resource.listed_number(Some(epoch)));
     publish(
         resource,
+        Some(&server),
         match server.is_fit_to_acknowledge(&record, resource.config.policy) {
             true => Request::Number(next),
             false => Request::Leave(epoch.number),
@@ -173,7 +175,11 @@ pub(crate) fn complete(resource: &Resource<'_>) -> Result<()> {
 /// Asks to be listed under the next number.
 pub(crate) fn request_number(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
     let listed = resource.listed_number(Some(epoch));
-    publish(resource, Request::Number(resource.store.record()?.acker.next(listed)))
+    publish(
+        resource,
+        None,
+        Request::Number(resource.store.record()?.acker.next(listed)),
+    )
 }
 
 /// Asks to leave the list of a primary that this replica does not follow yet. The primary may remove the entry at any moment
@@ -185,7 +191,7 @@ pub(crate) fn withdraw(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
             record.acker.retire(listed);
         }
     })?;
-    publish(resource, Request::Leave(epoch.number))
+    publish(resource, None, Request::Leave(epoch.number))
 }
 
 /// Stops acknowledging, and asks to leave the list of this epoch.
@@ -198,6 +204,7 @@ pub(crate) fn leave(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<()
     let number = resource.store.record()?.acker.number;
     publish(
         resource,
+        None,
         match acknowledges {
             true => Request::Number(number),
             false => Request::Leave(epoch.map_or(0, |epoch| epoch.number)),
@@ -205,11 +212,13 @@ pub(crate) fn leave(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<()
     )
 }
 
-pub(crate) fn publish(resource: &Resource<'_>, request: Request) -> Result<()> {
+/// Given the `server`, the status also names its errant transactions.
+pub(crate) fn publish(resource: &Resource<'_>, server: Option<&Server>, request: Request) -> Result<()> {
     let record = resource.store.record()?;
     resource.cluster.publish_acker_status(&AckerStatus {
         quarantined: record.quarantined || record.is_barred_by_skips(resource.config.policy),
         generation: (!record.is_new()).then_some(record.generation),
+        errant: server.and_then(|server| ErrantRange::of(server, &record)),
         last_epoch: record.last_epoch(),
         skipped: record.skipped,
         acker: record.acker,

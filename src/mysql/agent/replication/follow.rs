@@ -90,7 +90,9 @@ pub(crate) fn run(resource: &Resource<'_>, primary: &str, epoch: Option<&Epoch>)
         record.series = Series::of(&server.version, &theirs.version);
     })?;
     log::info(&format!("following {primary} from {}", server.gtids.resume_position()));
-    number.map_or(Ok(()), |number| acknowledge::publish(resource, Request::Number(number)))?;
+    number.map_or(Ok(()), |number| {
+        acknowledge::publish(resource, None, Request::Number(number))
+    })?;
     Ok(None)
 }
 

@@ -10,7 +10,7 @@ use crate::mysql::decide::candidacy::Candidacy;
 use crate::mysql::decide::completeness::{incompleteness, is_sole_survivor, report_for};
 use crate::mysql::decide::monitor::Prospect;
 use crate::mysql::decide::promote::{Promotion, next_step};
-use crate::mysql::state::{Epoch, PositionReport, ReportedPosition, Request, Server, Thread};
+use crate::mysql::state::{Epoch, ErrantRange, PositionReport, ReportedPosition, Request, Server, Thread};
 
 /// How long a report may take to arrive after every survivor has sent it.
 const REPORTS: Duration = Duration::from_secs(3);
@@ -43,13 +43,15 @@ pub(crate) fn prospect(resource: &Resource<'_>, server: &Server, epoch: Option<&
     let Some(running) = running.filter(|running| running.primary.is_none()) else {
         return Ok(Prospect::Unknown);
     };
-    if resource.store.record()?.other_branch(epoch).is_some() {
-        // The other candidates must compare themselves with this node.
-        acknowledge::publish(resource, Request::Number(resource.store.record()?.acker.number))?;
-    } else if let Some(epoch) = epoch.filter(|epoch| !running.active.contains(&epoch.node)) {
+    let record = resource.store.record()?;
+    let is_on_other_branch = record.other_branch(epoch).is_some();
+    let ended = epoch.filter(|epoch| !is_on_other_branch && !running.active.contains(&epoch.node));
+    if let Some(epoch) = ended {
         acknowledge::note_completion(resource, server, epoch)?;
-        // The other nodes decide by it, and a stop of this node withdraws it.
-        acknowledge::publish(resource, Request::Number(resource.store.record()?.acker.number))?;
+    }
+    if is_on_other_branch || ended.is_some() || ErrantRange::of(server, &record).is_some() {
+        // The other candidates decide by this node's status, which a stop withdraws.
+        acknowledge::publish(resource, Some(server), Request::Number(record.acker.number))?;
     }
     let mut survivors: Vec<String> = running.active.into_iter().collect();
     survivors.retain(|node| node != resource.cluster.own_name());
@@ -175,7 +177,7 @@ fn ask_servers(
     };
     let report = |node: &String| {
         let server = resource.cluster.ask(node, QUERY_TIMEOUT).ok()?;
-        Some((node.clone(), report_for(node, server, statuses.get(node), epoch)))
+        Some((node.clone(), report_for(node, &server, statuses.get(node), epoch)))
     };
     Ok(nodes.iter().filter_map(report).collect())
 }

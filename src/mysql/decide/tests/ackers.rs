@@ -35,6 +35,7 @@ fn listing(numbers: &[(&str, u64)], required: usize) -> Epoch {
 fn next(epoch: &Epoch, requests: &[(&str, Request)], gone: &[&str], semi_sync: &SemiSync, stalled: bool) -> ListStep {
     let status = |(node, request): &(&str, Request)| {
         let status = AckerStatus {
+            errant: None,
             last_epoch: None,
             acker: Acker::default(),
             request: *request,
