@@ -9,6 +9,7 @@ use std::process::{Child, ChildStdin, ExitStatus, Stdio};
 use std::time::Duration;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::poll::{PollFd, PollFlags};
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
@@ -24,7 +25,7 @@ use crate::sys::process::Process;
 pub(crate) const SAFE_PATH: &str = "/usr/sbin:/usr/bin:/sbin:/bin";
 /// The most that a program may write to each of its streams.
 const LONGEST: usize = 16 * 1024 * 1024;
-/// How often a running program is looked at. A pipe holds 64 KiB, so this bounds how fast a program can write, too.
+/// How often a program is checked for its exit, where the kernel has no pidfd.
 const STEP: Duration = Duration::from_millis(2);
 /// How long the end of a killed program is awaited.
 const REAP: Duration = Duration::from_millis(100);
@@ -128,8 +129,8 @@ impl Command {
                 .map_err(|error| self.failed(format!("did not accept its input: {error}")))?;
             // First: what the program wrote before its end is in the pipes then.
             let status = self.status(child)?;
-            drain(child.stdout.as_mut(), &mut stdout).map_err(unreadable)?;
-            drain(child.stderr.as_mut(), &mut stderr).map_err(unreadable)?;
+            drain(&mut child.stdout, &mut stdout).map_err(unreadable)?;
+            drain(&mut child.stderr, &mut stderr).map_err(unreadable)?;
             if let Some(status) = status {
                 return Ok(Output {
                     status,
@@ -140,10 +141,7 @@ impl Command {
             if deadline.expired() {
                 return Err(self.failed(format!("did not finish within {}", seconds(deadline.age()))));
             }
-            match &exit {
-                Some(exit) => exit.await_until(deadline.within(STEP)),
-                None => deadline.pause(STEP),
-            }
+            await_activity(child, exit.as_ref(), deadline);
         }
     }
 
@@ -256,16 +254,41 @@ pub(crate) fn reap_later(child: &mut Child) {
     }
 }
 
-/// Reads what is in a pipe, without waiting for more.
-fn drain(pipe: Option<&mut (impl Read + AsFd)>, bytes: &mut Vec<u8>) -> std::io::Result<()> {
-    let Some(pipe) = pipe else { return Ok(()) };
+/// Blocks until the program exits, writes or reads. Polling would take the CPU from that program on a slow machine.
+fn await_activity(child: &Child, exit: Option<&Exit>, deadline: Deadline) {
+    let sources = [
+        (child.stdin.as_ref().map(AsFd::as_fd), PollFlags::POLLOUT),
+        (child.stdout.as_ref().map(AsFd::as_fd), PollFlags::POLLIN),
+        (child.stderr.as_ref().map(AsFd::as_fd), PollFlags::POLLIN),
+        (exit.map(AsFd::as_fd), PollFlags::POLLIN),
+    ];
+    let mut open = Vec::new();
+    for (descriptor, events) in sources {
+        open.extend(descriptor.map(|descriptor| PollFd::new(descriptor, events)));
+    }
+    let limit = if exit.is_some() {
+        deadline
+    } else {
+        deadline.within(STEP)
+    };
+    if limit.any_ready(&mut open).is_err() {
+        // This returns at once after a timeout, and prevents a busy loop after any other error.
+        limit.pause(STEP);
+    }
+}
+
+/// Reads what is in a pipe, without waiting for more, and closes the pipe at its end.
+fn drain(output: &mut Option<impl Read + AsFd>, bytes: &mut Vec<u8>) -> std::io::Result<()> {
+    let Some(pipe) = output else { return Ok(()) };
     fcntl(&*pipe, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
     let room = LONGEST + 1 - bytes.len();
     match pipe.take(room as u64).read_to_end(bytes) {
-        Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
-        _ if bytes.len() > LONGEST => Err(std::io::Error::other(format!("more than {LONGEST} bytes"))),
-        _ => Ok(()),
+        Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
+        _ if bytes.len() > LONGEST => return Err(std::io::Error::other(format!("more than {LONGEST} bytes"))),
+        Ok(_) => *output = None,
+        Err(_) => {}
     }
+    Ok(())
 }
 
 /// Writes as much of the input as the pipe takes now, and closes the pipe after the last byte.
@@ -362,6 +385,16 @@ mod tests {
         assert_eq!(write(LONGEST).unwrap().stdout.len(), LONGEST);
         let error = write(usize::MAX / 2).unwrap_err();
         assert!(error.to_string().contains("more than 16777216 bytes"), "{error}");
+    }
+
+    #[test]
+    fn waiting_for_a_silent_program_does_not_poll() {
+        use nix::sys::resource::{UsageWho, getrusage};
+        let wakeups = || getrusage(UsageWho::RUSAGE_THREAD).unwrap().voluntary_context_switches();
+        let before = wakeups();
+        let command = Command::new("/bin/sh").args(["-c", "exec >&-; sleep 1; echo late >&2"]);
+        assert_eq!(command.run(soon()).unwrap().stderr, "late\n");
+        assert!(wakeups() - before < 100, "{} wakeups", wakeups() - before);
     }
 
     #[test]

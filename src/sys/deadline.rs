@@ -121,6 +121,11 @@ impl Deadline {
     /// # Errors
     /// [`ErrorKind::TimedOut`] at the deadline, even if the descriptor is always ready.
     pub(crate) fn ready(self, descriptor: &impl AsFd, events: PollFlags) -> std::io::Result<()> {
+        self.any_ready(&mut [PollFd::new(descriptor.as_fd(), events)])
+    }
+
+    /// Like [`Deadline::ready`], for any of several descriptors.
+    pub(crate) fn any_ready(self, descriptors: &mut [PollFd<'_>]) -> std::io::Result<()> {
         loop {
             let remaining = self.remaining();
             if remaining.is_zero() {
@@ -129,7 +134,7 @@ impl Deadline {
             // Rounded up: with 0 the last millisecond would be a busy loop.
             let millis = remaining.as_millis().saturating_add(1).min(i32::MAX as u128);
             let timeout = PollTimeout::try_from(millis).unwrap_or(PollTimeout::MAX);
-            match poll(&mut [PollFd::new(descriptor.as_fd(), events)], timeout) {
+            match poll(descriptors, timeout) {
                 Ok(0) | Err(Errno::EINTR) => {}
                 Ok(_) => return Ok(()),
                 Err(errno) => return Err(errno.into()),

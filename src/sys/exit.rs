@@ -1,17 +1,23 @@
 //! Waits for the exit of any process without polling. Needs pidfd: Linux 5.3.
 
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 
 use crate::error::{Error, Result};
-use crate::sys::deadline::Deadline;
 use crate::sys::process::Process;
 
 /// The future exit of one process.
 pub(crate) struct Exit(OwnedFd);
+
+/// The descriptor becomes readable at the exit.
+impl AsFd for Exit {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.0.as_fd()
+    }
+}
 
 impl Exit {
     /// # Errors
@@ -26,11 +32,6 @@ impl Exit {
             return Err(failed(Errno::ESRCH));
         }
         Ok(Exit(pidfd))
-    }
-
-    /// Blocks until the process has exited, or until the deadline.
-    pub(crate) fn await_until(&self, deadline: Deadline) {
-        let _ = deadline.ready(&self.0, PollFlags::POLLIN);
     }
 
     /// Blocks until one of the two processes has exited. Returns whether `other` is still running.

@@ -4,7 +4,7 @@ use std::io::{ErrorKind, Read};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Child, ExitStatus};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::dialect::mysql::persisted;
 use super::dialect::{Family, Product};
@@ -23,6 +23,7 @@ use crate::sys::{command, files};
 const LONGEST_PERSISTED: u64 = 1024 * 1024;
 /// How often the server is looked at.
 const STEP: Duration = Duration::from_millis(20);
+const MAX_STEP: Duration = Duration::from_millis(500);
 const ENDED: &str = "the server exited during startup";
 /// Seen with MariaDB 11.8.9: now and then, InnoDB fails an assertion in each recovery from the same crash. The advice comes first,
 /// since Pacemaker keeps 128 characters.
@@ -257,7 +258,13 @@ pub(crate) fn await_ready(context: &Context, config: &Config) -> Result<Server> 
 /// was launched here: until it works in its data directory, it cannot be found otherwise.
 fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launched>) -> Result<Server> {
     let deadline = context.deadline;
-    deadline.poll(
+    // Each check reads /proc, which takes CPU from a slow startup. So the pauses grow with the wait.
+    let began = Instant::now();
+    let pause = |least: Duration| {
+        deadline.pause((began.elapsed() / 50).min(MAX_STEP).max(least));
+        Ok(())
+    };
+    deadline.poll_pausing(
         "completion of server startup (crash recovery may be running)",
         STEP,
         || {
@@ -280,6 +287,7 @@ fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launche
                 ))),
             }
         },
+        pause,
     )
 }
 
