@@ -28,8 +28,10 @@ use crate::sys::{files, process};
 const TOOL_LIMIT: Duration = Duration::from_secs(120);
 /// Pacemaker may wait 20 s for an existing coordinator.
 const JOIN_LIMIT: Duration = Duration::from_secs(120);
-/// A clean start takes seconds. After this long, getting the old server back is the better outcome.
+/// After this long without a starting server, getting the old one back is the better outcome.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(90);
+/// A server with many tables takes minutes to start, and would take as long again in a rollback.
+const STARTUP_LIMIT: Duration = Duration::from_secs(1800);
 const SERVER_LIMIT: Duration = Duration::from_secs(300);
 const INTERVAL: Duration = Duration::from_millis(200);
 
@@ -109,7 +111,11 @@ pub(super) fn await_members(nodes: &[String]) -> Result<()> {
 pub(super) fn await_promotion() -> Result<()> {
     let mut context = context()?;
     let (node, mut problems) = (context.own_name.clone(), String::new());
-    let promoted = Deadline::after(PROMOTION_LIMIT).poll_expensive("the promotion", || {
+    let mut promotion = Deadline::after(PROMOTION_LIMIT);
+    let promoted = Deadline::after(STARTUP_LIMIT).poll_expensive("the server's startup", || {
+        if promotion.expired() {
+            return Err(promotion.timeout("the promotion"));
+        }
         // One slow reply from Pacemaker is no reason for a rollback, which restarts the server again.
         if let Err(error) = context.refresh() {
             problems = format!(": {error}");
@@ -117,6 +123,9 @@ pub(super) fn await_promotion() -> Result<()> {
         }
         let overview = context.overview()?;
         let own = overview.member(&node);
+        if own.and_then(Member::transition).is_some() {
+            promotion = Deadline::after(PROMOTION_LIMIT);
+        }
         if let Some(shortened) = context.start_failure(&node) {
             let failure = own.and_then(|member| member.failure_of(FailedAction::Start));
             problems = format!(": {}", failure.map_or(shortened, |failure| &failure.reason));
