@@ -339,14 +339,13 @@ fn unattached(server: &Server, view: &View<'_>) -> Verdict {
     if let Some(reason) = view.not_following.clone().or_else(|| server.gtid_problem()) {
         return Verdict::replica(Some(reason), Score::Withdraw);
     }
+    let has_errant_writes = ErrantRange::of(server, view.record).is_some_and(|it| it.has_writes());
     let score = match (view.epoch, &view.prospect) {
         (None, _) => Score::Set(score::FIRST_START),
         // There is a primary, or nobody knows: this node must follow it first.
         (Some(_), Prospect::Unknown) => Score::Keep,
         (Some(epoch), _) if epoch.node == view.own_name => Score::Set(score::LAST_PRIMARY),
-        (Some(_), _) if ErrantRange::of(server, view.record).is_some_and(|it| it.has_writes()) => {
-            Score::Set(score::LAST_RESORT)
-        }
+        (Some(_), _) if has_errant_writes || view.record.skipped.is_some() => Score::Set(score::LAST_RESORT),
         (Some(_), _) => Score::Set(score::RESTARTED_COMPLETE),
     };
     Verdict::replica(None, score)

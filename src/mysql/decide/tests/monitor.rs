@@ -203,6 +203,21 @@ fn after_a_cold_start_the_last_primary_comes_first() {
 }
 
 #[test]
+fn a_replica_that_skipped_transactions_is_a_last_resort_after_a_restart_too() {
+    let (alone, ended) = (seen(Server { link: None, ..server() }), epoch("n1", 4, ""));
+    let record = Record {
+        skipped: Some("sql_slave_skip_counter".to_owned()),
+        ..record(Role::Replica)
+    };
+    let verdict = report(View {
+        epoch: Some(&ended),
+        prospect: Prospect::Promotable,
+        ..view(&alone, &record)
+    });
+    assert_eq!(verdict.score, Score::Set(score::LAST_RESORT));
+}
+
+#[test]
 fn a_server_on_its_own_has_no_role() {
     let plain = Policy {
         promotable: false,
