@@ -9,12 +9,13 @@ use crate::cluster::cib_patch::{self, Edits};
 use crate::cluster::status::Status;
 use crate::cluster::topology::Topology;
 use crate::code::Code;
-use crate::context::ClusterContext;
+use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::summary::summarize;
 use crate::health::{Health, text};
 use crate::mysql::admin::overview::Member;
 use crate::output::{self, Ticker};
+use crate::platform::systemd;
 
 /// How long `baton start` waits for a primary once the servers are up, and no backlog is being applied.
 const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -108,15 +109,16 @@ pub(crate) fn start(context: &mut ClusterContext, consent: Consent) -> Result<He
 /// After a boot, Pacemaker first elects a coordinator, and may then adopt another node's configuration.
 fn await_membership(context: &mut ClusterContext) -> Result<()> {
     let has_formed = |status: &Status| status.quorum && status.nodes.iter().all(|node| !node.pending && !node.unclean);
-    if context.pacemaker_runs && !context.status().is_ok_and(has_formed) {
+    // systemd may be about to start the process.
+    let is_expected = context.pacemaker_runs || systemd::has_job("pacemaker") || systemd::is_active("pacemaker");
+    if is_expected && !context.status().is_ok_and(has_formed) {
         output::say("Waiting for the nodes to join the cluster.");
-        let formed = context.wait_until("quorum", MEMBERSHIP_TIMEOUT, |context| {
+        // The caller explains a missing quorum, or a Pacemaker that has not started.
+        let _ = context.wait_until("quorum", MEMBERSHIP_TIMEOUT, |context| {
             Ok(has_formed(context.status()?).then_some(()))
         });
-        // The caller explains a missing quorum.
-        if !matches!(formed, Err(Error::Timeout { .. })) {
-            formed?;
-        }
+        // The votes have changed too.
+        *context = ClusterContext::find(Some(&context.resource.id), COMMAND_TIMEOUT)?;
     }
     context.reread_resource()
 }

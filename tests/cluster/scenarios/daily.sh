@@ -79,8 +79,9 @@ start_before_quorum() {
     baton stop --yes
     systemctl stop corosync
     restart_slowly "$1" 5
-    systemctl start pacemaker
+    systemctl start --no-block pacemaker
     prints 0 'Waiting for the nodes to join' baton start
+    grep 'A failover now loses nothing' /tmp/printed
 }
 
 # REPLICA TEXT: restarts the services of the primary, whose handover must print this text.
