@@ -6,6 +6,7 @@ flavour=${LAB_FLAVOUR:-trixie}
 base=$PWD/target/machines/$flavour
 work=$PWD/target/machines/${0##*/}-$flavour
 net=10.98.0
+interface=eth0
 declare -A machines
 
 # DIRECTORY: runs the script on stdin in DIRECTORY/root, without emulation.
@@ -17,8 +18,10 @@ in_root() {
 # shellcheck disable=SC2016 # The hooks have arguments of their own.
 make_base() {
     rm -rf "$base" && mkdir -p "$base"
+    local packages=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown,ipmitool,apparmor
+    [[ $flavour != sid ]] || packages+=,user-mode-linux
     mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io --skip=cleanup/apt \
-        --aptopt='Acquire::Check-Valid-Until "false"' --include=linux-image-amd64,systemd-sysv,udev,dbus,ifupdown,ipmitool,apparmor \
+        --aptopt='Acquire::Check-Valid-Until "false"' --include="$packages" \
         --customize-hook='copy-in vagrant/bare/packages.sh vagrant/bare/node.sh /root' \
         --customize-hook="LAB_FLAVOUR=$flavour container= chroot \"\$1\" /root/packages.sh >/dev/null" \
         "$flavour" "$base/root"
@@ -28,9 +31,12 @@ make_base() {
     in_root "$base" <<'SCRIPT'
 printf '#!/bin/sh\nexit 101\n' | install /dev/stdin /usr/sbin/policy-rc.d
 DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends corosync pacemaker \
-    pacemaker-cli-utils crmsh nftables sbd $([[ $LAB_FLAVOUR == sid ]] || echo mariadb-backup) </dev/null
+    pacemaker-cli-utils crmsh nftables sbd $([[ $LAB_FLAVOUR == sid ]] && echo libgoogle-perftools4t64 || echo mariadb-backup) </dev/null
 rm /usr/sbin/policy-rc.d
 systemctl disable corosync pacemaker sbd
+# Under emulation, compiling the other programs' profiles takes minutes, and waiting for udev can time out.
+find /etc/apparmor.d -maxdepth 1 -type f ! -name '*mysqld' ! -name '*mariadbd' -delete
+systemctl mask ifupdown-pre.service serial-getty@.service apt-daily.timer apt-daily-upgrade.timer
 SCRIPT
     touch "$base/complete"
 }
@@ -40,9 +46,9 @@ boot() {
     local node=$1 stanza='auto %s\niface %s inet static\n    address %s/24\n'
     # shellcheck disable=SC2059 # A format.
     {
-        printf "$stanza" eth0 eth0 "$net.1${node#n}"
-        [[ -z ${2:-} ]] || printf "$stanza" eth0:1 eth0:1 "$2"
-    } >"$work/root/etc/network/interfaces.d/eth0"
+        printf "$stanza" "$interface" "$interface" "$net.1${node#n}"
+        [[ -z ${2:-} ]] || printf "$stanza" "$interface:1" "$interface:1" "$2"
+    } >"$work/root/etc/network/interfaces.d/lab"
     rm -f "$work/$node.disk"
     mkfs.ext4 -q -d "$work/root" "$work/$node.disk" 4G >/dev/null
     ip tuntap add "$node" mode tap
@@ -53,9 +59,10 @@ boot() {
 # norandmaps: with fixed addresses, the emulator can reuse what it has translated for an earlier process.
 power_on() {
     local node=$1
-    qemu-system-x86_64 -m 1500 -display none -serial "file:$work/$node.log" -device i6300esb -device virtio-rng \
+    local options="root=/dev/vda rw console=ttyS0 quiet mitigations=off norandmaps net.ifnames=0 modules_load=virtio_net"
+    qemu-system-x86_64 -m 1500 -nodefaults -display none -serial "file:$work/$node.log" -device i6300esb -device virtio-rng \
         -kernel "$work/root/vmlinuz" -initrd "$work/root/initrd.img" \
-        -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off norandmaps net.ifnames=0 systemd.hostname=$node" \
+        -append "$options systemd.hostname=$node" \
         -drive "file=$work/$node.disk,format=raw,if=virtio,cache=unsafe" \
         -nic "tap,ifname=$node,script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:00:00:1${node#n}" &
     machines[$node]=$!
@@ -101,6 +108,7 @@ emulate() {
         exec unshare --net --pid --kill-child "tests/${0##*/}"
     fi
     trap exit INT TERM
+    [[ ${KEEP:-0} == 0 ]] || trap '(($? == 0)) || { say "the machines keep running until Ctrl-C"; wait; }' EXIT
     ip link add lab up type bridge
     ip address add "$net.1/24" dev lab
     play
