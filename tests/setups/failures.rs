@@ -129,8 +129,9 @@ fn it_waits_for_a_slow_startup_of_mysql() {
 
 fn set_up_with_slow_startup(flavour: Flavour) {
     let nodes = Nodes::start(2, flavour);
+    // A long SLEEP ends early in a session that has no client.
     nodes.run_on_n1(
-        r#"echo "DO SLEEP(IF(@@hostname = 'n1', 100, 0));" >/etc/mysql/slow.sql
+        r#"yes "DO SLEEP(IF(@@hostname = 'n1', 2, 0));" | head -50 >/etc/mysql/slow.sql
         printf '[mysqld]\ninit_file=/etc/mysql/slow.sql\n' >/etc/mysql/conf.d/slow.cnf"#,
     );
     let began = std::time::Instant::now();
