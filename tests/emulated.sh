@@ -31,7 +31,7 @@ make_base() {
     in_root "$base" <<'SCRIPT'
 printf '#!/bin/sh\nexit 101\n' | install /dev/stdin /usr/sbin/policy-rc.d
 DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --no-install-recommends corosync pacemaker \
-    pacemaker-cli-utils crmsh nftables sbd $([[ $LAB_FLAVOUR == sid ]] && echo libgoogle-perftools4t64 || echo mariadb-backup) </dev/null
+    pacemaker-cli-utils crmsh nftables sbd $([[ $LAB_FLAVOUR == sid ]] || echo mariadb-backup) </dev/null
 rm /usr/sbin/policy-rc.d
 systemctl disable corosync pacemaker sbd
 # Under emulation, compiling the other programs' profiles takes minutes, and waiting for udev can time out.
