@@ -8,7 +8,7 @@ use super::{
     QUICK_FENCING, SLOW_FENCING, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test,
 };
 use crate::script::Expect::{
-    APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, PrimaryOn, Prints, Says, Verdict, Whole,
+    APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, Off, PrimaryOn, Prints, Says, Verdict, Whole,
 };
 use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Hit, In, Measure, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
@@ -206,6 +206,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Write(2),
             Hit(Primary, PowerOff),
             LET_REPLICA_COME,
+            // A node without the last commits delays its fencing, which would switch off the primary after its boot.
+            Expect(Off(Primary)),
             Expect(Nobody(12)),
             FENCED_NODES_REBOOT,
             Measure,
