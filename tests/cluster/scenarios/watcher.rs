@@ -21,7 +21,7 @@ const NO_REPORT: Step = Expect(Prints(Primary, WATCHER_LOG, &[both("reports: 0")
 
 const fn has_one_watcher(who: Who) -> Step {
     const COUNT: &str = "echo watchers: $(pgrep --count --exact baton-watcher), for this server: \
-                         $(pgrep --count --full \"^baton mysql watch --pid=$(pidof mariadbd mysqld)$\")";
+                         $(pgrep --count --full \"^baton mysql watch --pid=$(pidof mariadbd mysqld) \")";
     const ONE: &[lab::family::Words] = &[both("watchers: 1, for this server: 1")];
     Expect(Prints(who, COUNT, ONE))
 }
