@@ -286,17 +286,18 @@ impl ClusterContext {
             Err(_) => true,
         };
         let nodes: Vec<String> = self.nodes().into_iter().filter(may_answer).collect();
+        // The queries run in parallel, so on a slow machine each takes as long as all of them.
+        let tool_timeout = match self.cluster {
+            Ok(_) => MAX_QUERY_TIMEOUT.max(2 * self.patience),
+            Err(_) => self.patience,
+        };
         Overview::gather(
             &self.resource,
             &self.configuration,
             &self.own_name,
             &nodes,
             self.patience,
-            if self.cluster.is_ok() {
-                MAX_QUERY_TIMEOUT
-            } else {
-                self.patience
-            },
+            tool_timeout,
         )
     }
 

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use crate::context::ClusterContext;
-use crate::error::Result;
+use crate::context::{COMMAND_TIMEOUT, ClusterContext};
+use crate::error::{Error, Result};
 use crate::mysql::admin::overview::Member;
 use crate::mysql::records::stored;
 use crate::output;
@@ -85,7 +85,7 @@ impl ClusterContext {
 
     /// Tells the user if the cluster has changed.
     pub(crate) fn still_has(&self, roles: &Roles) -> Result<bool> {
-        let mut now = ClusterContext::find(Some(&self.resource.id), self.patience)?;
+        let mut now = ClusterContext::find(Some(&self.resource.id), COMMAND_TIMEOUT)?;
         now.settle()?;
         let is_unchanged = now.roles()? == *roles;
         if !is_unchanged {
@@ -98,11 +98,20 @@ impl ClusterContext {
     pub(crate) fn await_transition(&mut self, node: &str) -> Result<()> {
         let (mut last, mut next_line) = (None, Deadline::after(Duration::ZERO));
         loop {
+            let mut read_error = None;
             let progress = self.wait_until(&format!("progress of the server on {node}"), UNRESPONSIVE, |context| {
                 let overview = context.overview()?;
                 let now = overview.member(node).and_then(Member::transition).cloned();
-                Ok((overview.unheard.is_none() && (now.is_none() || now != last)).then_some(now))
-            })?;
+                read_error = overview.unheard;
+                Ok((read_error.is_none() && (now.is_none() || now != last)).then_some(now))
+            });
+            if let Some(error) = read_error {
+                return Err(Error::State(format!(
+                    "the state of the server on {node} is unknown, because Pacemaker does not respond on {}: {error}. See: baton status",
+                    self.own_name
+                )));
+            }
+            let progress = progress?;
             let Some(condition) = &progress else { return Ok(()) };
             if next_line.expired() {
                 output::say_wrapped(&format!("{node}: "), &condition.reason);

@@ -64,6 +64,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
+        name: "unstandby-with-slow-pacemaker",
+        story: "a command waits for slow queries of node attributes, and names them if they never finish",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[call!(Primary, "unstandby_with_slow_attributes {replica}")],
+    },
+    Scenario {
         name: "maintenance-with-errant-write",
         story: "the end of maintenance mode warns about a write on the replica, which neither blocks a restart nor spreads",
         runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],

@@ -68,6 +68,24 @@ stop_and_start() {
     prints 0 '"changed": false' baton start --json
 }
 
+# SECONDS COMMAND: runs the command with an attrd_updater that takes this long, as on an overloaded machine.
+with_slow_attributes() {
+    tools=$(mktemp --directory /root/tools.XXXXXX)
+    ln --symbolic /usr/sbin/* "$tools"
+    printf '#!/bin/sh\nsleep %s\nexec /usr/sbin/attrd_updater "$@"\n' "$1" | install /dev/stdin "$tools/slow"
+    mv "$tools/slow" "$tools/attrd_updater"
+    shift
+    HA_SBIN_DIR=$tools "$@"
+}
+
+# REPLICA
+unstandby_with_slow_attributes() {
+    baton standby "$1" --yes
+    prints 2 "the state of the server on $1 is unknown" with_slow_attributes 60 baton unstandby "$1"
+    grep attrd_updater /tmp/printed
+    prints 0 "$1 is back in service" with_slow_attributes 6 baton unstandby "$1"
+}
+
 # NODE SECONDS: a restarted Corosync becomes a member a second or two after systemctl returns. This extends that window.
 restart_slowly() {
     ssh "$1" systemctl stop corosync
