@@ -159,6 +159,24 @@ impl Process {
             Err(errno) => Err(Error::os(format!("sending {signal} to process {}", self.pid), errno)),
         }
     }
+
+    /// Sends a signal that only the thread with this name can receive. Without such a thread, signals the whole process.
+    pub(crate) fn signal_thread(&self, name: &str, signal: Signal) -> Result<()> {
+        let Some(thread) = self.thread_named(name).filter(|_| self.is_alive()) else {
+            return self.signal(signal);
+        };
+        #[expect(unsafe_code, reason = "nix has no wrapper for tgkill")]
+        // SAFETY: all arguments are integers, and the call touches no memory of this process.
+        let result = unsafe { libc::syscall(libc::SYS_tgkill, self.pid, thread, signal as libc::c_int) };
+        if result == 0 { Ok(()) } else { self.signal(signal) }
+    }
+
+    fn thread_named(&self, name: &str) -> Option<libc::pid_t> {
+        let has_name =
+            |task: &PathBuf| std::fs::read_to_string(task.join("comm")).is_ok_and(|it| it.trim_end() == name);
+        let task = self.tasks().into_iter().find(has_name)?;
+        task.file_name()?.to_str()?.parse().ok()
+    }
 }
 
 /// A POSIX write lock on a whole file.

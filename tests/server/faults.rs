@@ -1,14 +1,15 @@
 //! Servers that die, hang, refuse, or are taken for another one.
 
 use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::Duration;
 
 use mysql::prelude::Queryable;
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, UnixAddr, connect, socket};
-use support::family::family;
-use support::server::{SOON, Server, copy, shell, state};
+use support::family::{family, is_mysql};
+use support::server::{SOON, Server, copy, free_port, shell, state};
 use support::{check, eventually, write};
 
 use crate::mount::Mount;
@@ -84,6 +85,33 @@ fn stop_kills_a_server_that_ignores_sigterm_before_its_timeout() {
     support::wait::at_least(ended.took, Duration::from_secs(1));
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(9));
     ended.logs(support::SHUTDOWN_TIMED_OUT);
+}
+
+/// The second stop cannot log in, so it cannot close the connection first.
+#[test]
+fn stop_is_a_clean_shutdown_despite_x_protocol_connections() {
+    let server = Server::new();
+    let x_socket = server.path("x-socket");
+    let options = format!(
+        "loose-mysqlx=ON\nloose-mysqlx-socket={}\nloose-mysqlx-bind-address=127.0.0.1\nloose-mysqlx-port={}",
+        x_socket.display(),
+        free_port()
+    );
+    let server = server.configured(&options);
+    for (earlier_stops, stop) in [server.call(), server.call().param("admin_user", "nobody")]
+        .iter()
+        .enumerate()
+    {
+        server.call().run("start").expect(0);
+        let _client = is_mysql().then(|| eventually("the X Plugin", SOON, || UnixStream::connect(&x_socket).ok()));
+        stop.run("stop").expect(0);
+        let log = std::fs::read_to_string(server.path("error.log")).unwrap();
+        assert_eq!(
+            log.matches(&format!("{}: Shutdown complete", family().program)).count(),
+            earlier_stops + 1,
+            "{log}"
+        );
+    }
 }
 
 #[test]
