@@ -160,9 +160,9 @@ impl Process {
         }
     }
 
-    /// Sends a signal that only the thread with this name can receive. Without such a thread, signals the whole process.
-    pub(crate) fn signal_thread(&self, name: &str, signal: Signal) -> Result<()> {
-        let Some(thread) = self.thread_named(name).filter(|_| self.is_alive()) else {
+    /// Sends a signal that only the thread that waits for it can receive. Without such a thread, signals the whole process.
+    pub(crate) fn signal_waiting_thread(&self, signal: Signal) -> Result<()> {
+        let Some(thread) = self.thread_waiting_for(signal).filter(|_| self.is_alive()) else {
             return self.signal(signal);
         };
         #[expect(unsafe_code, reason = "nix has no wrapper for tgkill")]
@@ -171,12 +171,19 @@ impl Process {
         if result == 0 { Ok(()) } else { self.signal(signal) }
     }
 
-    fn thread_named(&self, name: &str) -> Option<libc::pid_t> {
-        let has_name =
-            |task: &PathBuf| std::fs::read_to_string(task.join("comm")).is_ok_and(|it| it.trim_end() == name);
-        let task = self.tasks().into_iter().find(has_name)?;
+    /// A thread in `sigwait` unblocks the signals that it waits for, and keeps blocking the others.
+    fn thread_waiting_for(&self, signal: Signal) -> Option<libc::pid_t> {
+        let bit = 1 << (signal as u32 - 1);
+        let waits = |task: &PathBuf| blocked_signals(task).is_some_and(|mask| mask != 0 && mask & bit == 0);
+        let task = self.tasks().into_iter().find(waits)?;
         task.file_name()?.to_str()?.parse().ok()
     }
+}
+
+fn blocked_signals(task: &Path) -> Option<u64> {
+    let status = std::fs::read_to_string(task.join("status")).ok()?;
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigBlk:"))?;
+    u64::from_str_radix(mask.trim(), 16).ok()
 }
 
 /// A POSIX write lock on a whole file.

@@ -87,10 +87,10 @@ fn stop_kills_a_server_that_ignores_sigterm_before_its_timeout() {
     ended.logs(support::SHUTDOWN_TIMED_OUT);
 }
 
-/// The second stop cannot log in, so it cannot close the connection first.
+/// Without the Performance Schema, threads have no names. The second stop cannot log in, so it cannot close the connection first.
 #[test]
 fn stop_is_a_clean_shutdown_despite_x_protocol_connections() {
-    let server = Server::new();
+    let server = Server::with("performance_schema=OFF");
     let x_socket = server.path("x-socket");
     let options = format!(
         "loose-mysqlx=ON\nloose-mysqlx-socket={}\nloose-mysqlx-bind-address=127.0.0.1\nloose-mysqlx-port={}",

@@ -47,8 +47,6 @@ const GREETING_TIMEOUT: Duration = Duration::from_secs(60);
 const DEATH: Duration = Duration::from_secs(5);
 /// A thread of a killed process that still waits for a device after this time will wait for ever.
 const UNINTERRUPTIBLE: Duration = Duration::from_secs(3);
-/// If SIGTERM reaches the thread of an X Protocol connection instead, the server dies without a shutdown (MySQL bug 112255).
-const MYSQL_SIGNAL_THREAD: &str = "sig_handler";
 
 /// The server that owns the data directory.
 ///
@@ -318,7 +316,8 @@ pub(crate) fn stop(datadir: &Path, deadline: Deadline) -> Result<()> {
             return kill(datadir, deadline);
         }
         await_service(&server, patience);
-        server.signal_thread(MYSQL_SIGNAL_THREAD, Signal::SIGTERM)?;
+        // If SIGTERM reaches the thread of an X Protocol connection, MySQL 8.0 dies without a shutdown (MySQL bug 112255).
+        server.signal_waiting_thread(Signal::SIGTERM)?;
         let gone = patience.poll("shutdown of the server", Duration::from_millis(20), || {
             is_gone(datadir, &server)
         });
