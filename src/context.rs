@@ -57,6 +57,8 @@ pub(crate) struct ClusterContext {
     pub(crate) resource: Resource,
     /// How long a server may take for an answer.
     pub(crate) patience: Duration,
+    /// How long a query of node attributes may take. Several run in parallel, which slows each one on a busy machine.
+    pub(crate) attribute_timeout: Duration,
     /// When Pacemaker was asked, in seconds since 1970.
     pub(crate) observed_at: i64,
 }
@@ -93,6 +95,7 @@ impl ClusterContext {
         Ok(ClusterContext {
             resource: choose(&configuration)?,
             patience: (limit / 2).min(MAX_QUERY_TIMEOUT),
+            attribute_timeout: (limit / 2).max(MAX_QUERY_TIMEOUT),
             own_name: own_name
                 .or_else(|| tools.own_name().ok())
                 .unwrap_or_else(clock::host_name),
@@ -286,9 +289,8 @@ impl ClusterContext {
             Err(_) => true,
         };
         let nodes: Vec<String> = self.nodes().into_iter().filter(may_answer).collect();
-        // The queries run in parallel, so on a slow machine each takes as long as all of them.
         let tool_timeout = match self.cluster {
-            Ok(_) => MAX_QUERY_TIMEOUT.max(2 * self.patience),
+            Ok(_) => self.attribute_timeout,
             Err(_) => self.patience,
         };
         Overview::gather(

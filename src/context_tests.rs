@@ -24,6 +24,7 @@ fn a_single_server_is_the_primary_of_the_only_node_that_counts() {
         votes: None,
         resource: database(&configuration, None).unwrap(),
         patience: Duration::ZERO,
+        attribute_timeout: Duration::ZERO,
         observed_at: 0,
         configuration,
     };

@@ -61,6 +61,7 @@ fn cluster_with(nodes: &[&str], edit: (&str, &str)) -> (ClusterContext, Overview
         pacemaker_runs: true,
         votes: None,
         patience: Duration::ZERO,
+        attribute_timeout: Duration::ZERO,
         observed_at: 0,
         configuration,
         resource,

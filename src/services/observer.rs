@@ -32,6 +32,8 @@ const AGENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const DISCOVERY_INTERVAL: Duration = Duration::from_secs(60);
 /// For how long a snapshot stands in while Pacemaker elects a coordinator. It must not become stale meanwhile.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(8);
+/// The limit for a second look at a stalled server, which must end before the last snapshot becomes stale.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn run() -> Result<Health> {
     systemd::notify("READY=1");
@@ -124,7 +126,7 @@ impl Observer {
         // A failed health check makes a load balancer close all sessions, which a short stall of the server does not justify. Only
         // then is the longer limit used, because waiting for a dead peer would delay the news of a promotion.
         if self.server_responded && !snapshot.own_server_responds() {
-            snapshot = self.take_snapshot(COMMAND_TIMEOUT)?;
+            snapshot = self.take_snapshot(RETRY_TIMEOUT)?;
         }
         self.server_responded = snapshot.own_server_responds();
         // Without a coordinator Pacemaker reports no primary, and changes no role.

@@ -76,6 +76,7 @@ fn context(cib: &str, votes: Votes) -> ClusterContext {
         votes: Some(votes),
         resource: resource.unwrap(),
         patience: Duration::ZERO,
+        attribute_timeout: Duration::ZERO,
         observed_at: 0,
         configuration,
     }
