@@ -1,5 +1,8 @@
 //! What vanishes from a server's history is noticed, and the node stops counting as proof.
 
+use std::path::Path;
+
+use mysql::prelude::Queryable;
 use support::eventually;
 use support::server::SOON;
 
@@ -61,6 +64,35 @@ fn an_import_that_sets_the_gtid_state_cuts_off_the_replicas() {
         &format!("SET sql_log_bin=0; {gtids}; CREATE TABLE app.imported (id INT PRIMARY KEY)"),
     );
     replica_is_cut_off(&lab);
+}
+
+/// MySQL has updated `gtid_purged` before it deletes the files. A hard link puts the last one back, as if that took long.
+#[test]
+fn a_slow_purge_of_the_latest_binary_log_is_no_import() {
+    let lab = Lab::pair();
+    for (node, id, healthy) in [(N1, 10, 8), (N2, 11, 0)] {
+        lab.monitor(node).expect(healthy);
+        lab.write(N1, id);
+        lab.same_rows(&[N1, N2]);
+        let mut root = lab.server(node).root();
+        let logs: Vec<mysql::Row> = root.query("SHOW BINARY LOGS").unwrap();
+        let name: String = logs.last().unwrap().get(0).unwrap();
+        let file = Path::new(&lab.server(node).ask("SELECT @@log_bin_basename")).with_file_name(name);
+        let link = file.with_extension("link");
+        std::fs::hard_link(&file, &link).unwrap();
+        root.query_drop("FLUSH LOCAL BINARY LOGS").unwrap();
+        eventually("the purge", SOON, || {
+            root.query_drop("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+                .unwrap();
+            (!file.exists()).then_some(())
+        });
+        std::fs::rename(&link, &file).unwrap();
+        lab.monitor(node).expect(healthy);
+        std::fs::remove_file(&file).unwrap();
+    }
+    lab.power_off_primary();
+    lab.promote_replica().expect(0);
+    assert!(lab.is_proven());
 }
 
 #[test]

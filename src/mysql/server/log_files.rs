@@ -39,6 +39,17 @@ pub(crate) fn current(noted: &LogFile) -> Result<Option<LogFile>> {
     Ok(end_of(&noted.path)?.map(|end| end.file))
 }
 
+/// Whether the server's index of log files begins after `file`. False if the index cannot be read.
+pub(crate) fn has_left_index(file: &LogFile, mut index: PathBuf) -> bool {
+    if index.extension().is_none() {
+        index.set_extension("index");
+    }
+    let names = files::open_regular(&index).and_then(std::io::read_to_string);
+    let names = names.unwrap_or_default();
+    let oldest = names.lines().next().and_then(|name| number(Path::new(name)));
+    oldest.is_some_and(|oldest| oldest > file.number)
+}
+
 /// How long the second names of [`keep`] last.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Keep {
@@ -123,5 +134,24 @@ mod tests {
         let names: Vec<_> = found.iter().map(|path| path.file_name().unwrap().to_owned()).collect();
         assert_eq!(names, ["binlog.000009", "binlog.000010"]);
         assert!(list(Path::new("")).is_err(), "nobody noted where they are");
+    }
+
+    #[test]
+    fn only_an_index_that_begins_later_shows_a_purge() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name);
+        std::fs::write(path("binlog.000009"), "").unwrap();
+        std::fs::write(path("binlog.index"), "./binlog.000009\n./binlog.000010\n").unwrap();
+        std::fs::write(path("binlog.log.index"), "./binlog.000010\n").unwrap();
+        std::fs::write(path("logs.index"), "/srv/logs/binlog.000010\n").unwrap();
+        let file = end(&path("binlog")).unwrap().unwrap().file;
+        for (index, expected) in [
+            ("binlog.index", false),
+            ("binlog.log.index", true),
+            ("logs", true),
+            ("missing.index", false),
+        ] {
+            assert_eq!(has_left_index(&file, path(index)), expected, "{index}");
+        }
     }
 }

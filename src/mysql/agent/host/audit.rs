@@ -15,8 +15,8 @@ use crate::mysql::decide::audit::{
 use crate::mysql::decide::repair::without_errant;
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{ClusterState, LocalServer, Store};
-use crate::mysql::server::{log_events, log_files};
-use crate::mysql::state::{Answer, Epoch, LogEnd, Record, Role, Sample, Seen, Server, Transaction, format};
+use crate::mysql::server::{daemon, log_events, log_files};
+use crate::mysql::state::{Answer, Epoch, LogEnd, LogFile, Record, Role, Sample, Seen, Server, Transaction, format};
 use crate::ocf::log;
 use crate::sys::files;
 
@@ -130,9 +130,11 @@ impl Host<'_> {
         if record.skipped.is_none() && earlier.logged.list != now.logged.list {
             self.audit_errant(earlier, start, server, record)?;
         }
-        // Nothing since `start` was purged, so every newer transaction must be in the binary log.
+        // Unless `start` is purged, every newer transaction must be in the binary log.
         if !earlier.logged.reaches(&server.purged) {
-            self.note_unreplicated(earlier, record, "gtid_purged was set")?;
+            if !self.is_being_purged(&start.file) {
+                self.note_unreplicated(earlier, record, "gtid_purged was set")?;
+            }
         } else if may_have_skipped(earlier, now) {
             match self.logged_since(start, server) {
                 Ok(logged) if count_skipped(&earlier.logged, &now.executed, &logged, server.server_id) == 0 => {}
@@ -143,6 +145,17 @@ impl Host<'_> {
             }
         }
         Ok(())
+    }
+
+    /// MySQL's purge updates the index, then `gtid_purged`, and only then deletes the files, which can take seconds.
+    /// SHOW BINARY LOGS would wait for that, and `@@log_bin_index` is wrong for a name with two dots.
+    fn is_being_purged(&self, file: &LogFile) -> bool {
+        let options = daemon::options(self.config).unwrap_or_default();
+        let index = match options.value("log_bin_index") {
+            Some(name) => self.config.datadir.join(name),
+            None => file.path.with_extension("index"),
+        };
+        log_files::has_left_index(file, index)
     }
 
     /// The GTID state shows only the last errant transaction, so the earlier ones are taken from the sample and the binary log.
@@ -183,8 +196,9 @@ impl Host<'_> {
 
     fn logged_since(&self, start: &LogEnd, server: &Server) -> Result<Vec<Transaction>> {
         let deadline = self.context.deadline.within(READING);
-        let mut logged = log_events::transactions(&start.file.path, start.offset, deadline, |_| true)?;
+        // Listed first, so that a purge meanwhile causes an error instead of a gap.
         let files = log_files::list(Path::new(&server.binlog_base))?;
+        let mut logged = log_events::transactions(&start.file.path, start.offset, deadline, |_| true)?;
         for path in files.iter().skip_while(|path| **path != start.file.path).skip(1) {
             logged.extend(log_events::transactions(path, 0, deadline, |_| true)?);
         }
