@@ -85,6 +85,10 @@ fn replicate_both_ways(nodes: &Nodes) {
     for node in ["n1", "n2"] {
         nodes.sh(node, FOLLOW_PEER).expect(0);
     }
+    // In this GTID domain, n2 writes the highest number, which is not in n1's binary log.
+    for node in ["n1", "n2", "n2"] {
+        nodes.sql(node, "USE app; SET gtid_domain_id = 7; DROP TABLE IF EXISTS imported");
+    }
 }
 
 /// What an administrator sees who has skipped the page's first section.

@@ -33,7 +33,7 @@ pub(crate) use accounts::{
 pub(crate) use certificate::OwnCertificate;
 pub(crate) use discovery::{discover, running_server};
 pub(crate) use packaging::Packaging;
-pub(crate) use replication::{Restored, SavedReplication};
+pub(crate) use replication::{Restored, SavedReplication, order_gtid_domains};
 pub(crate) use survey::ServerSettings;
 
 pub(crate) const ADMIN_PASSWORD_FILE: &str = "/etc/baton/admin.password";

@@ -70,6 +70,11 @@ impl GtidList {
             .any(|own| own.domain == gtid.domain && own.sequence > gtid.sequence)
     }
 
+    /// The highest GTID of each domain. Without strict mode, two servers may have used the same number: then that of `later`.
+    pub(super) fn followed_by(&self, later: &GtidList) -> GtidList {
+        tips(later.iter().chain(self.iter())).into_iter().collect()
+    }
+
     /// The form for `SET gtid_binlog_state`, which takes the last GTID of each domain for the newest.
     pub(crate) fn in_log_order(&self) -> String {
         let mut gtids: Vec<Gtid> = self.iter().collect();
@@ -246,6 +251,20 @@ impl GtidState {
         self.lacks(other).iter().filter(|gtid| !arrived(gtid)).collect()
     }
 
+    /// The domains in which the end of the binary log (`gtid_binlog_pos`) is not ahead of every other server's GTID.
+    /// Master-master replication leaves them behind. No position in such a domain says how much a copy has.
+    pub(crate) fn unordered_domains(&self, binlog_position: &GtidList) -> Vec<u32> {
+        let mut domains = Vec::new();
+        for last in binlog_position.iter() {
+            let is_not_before =
+                |gtid: Gtid| gtid.domain == last.domain && gtid.server != last.server && gtid.sequence >= last.sequence;
+            if self.history.iter().chain(self.applied.iter()).any(is_not_before) {
+                domains.push(last.domain);
+            }
+        }
+        domains
+    }
+
     /// The position from which to go on replicating: what was applied or written here, last per domain.
     pub(crate) fn resume_position(&self) -> GtidList {
         tips(self.history.iter().chain(self.applied.iter()))
@@ -254,7 +273,7 @@ impl GtidState {
     }
 }
 
-/// The transaction with the highest sequence of every domain.
+/// The transaction with the highest sequence of every domain; of several, the first.
 fn tips(gtids: impl Iterator<Item = Gtid>) -> Vec<Gtid> {
     let mut tips: BTreeMap<u32, Gtid> = BTreeMap::new();
     for gtid in gtids {

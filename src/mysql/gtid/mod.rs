@@ -50,9 +50,10 @@ impl Position {
 
     /// The position after these later transactions. Unlike a union, it has one MariaDB GTID for each domain.
     pub(crate) fn followed_by(&self, later: &Position) -> Position {
-        let Position { list, set } = self.union(later);
-        let list = list.iter().filter(|gtid| !list.is_past(*gtid)).collect();
-        Position { list, set }
+        Position {
+            list: self.list.followed_by(&later.list),
+            set: self.set.union(&later.set),
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

@@ -24,6 +24,18 @@ fn mysql(executed: &str, received: &str) -> GtidState {
 }
 
 #[test]
+fn a_later_position_leaves_one_gtid_in_each_domain() {
+    for (earlier, later, expected) in [
+        ("0-1-5,1-1-7", "0-2-6", "0-2-6,1-1-7"),
+        ("0-1-5", "0-2-4", "0-1-5"),
+        ("0-1-2", "0-2-2", "0-2-2"),
+        ("0-2-2", "0-1-2", "0-1-2"),
+    ] {
+        assert_eq!(position(earlier).followed_by(&position(later)), position(expected));
+    }
+}
+
+#[test]
 fn a_position_is_read_by_its_shape_and_written_as_its_server_does() {
     assert!(position("0-1-5,1-1-7").set.is_empty() && position(SET).list.is_empty());
     for text in ["", "0-1-5,1-1-7", SET] {

@@ -57,7 +57,11 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::CreateAdmin(parameters, login) => provision::create_admin(parameters, login.as_ref()),
         Change::RestoreReplication(saved) => restored::keep(&saved.restore()),
         Change::DropAdmin(parameters) => provision::drop_admin(parameters),
-        Change::CreateAccounts => provision::create_replication_accounts(&pacemaker::context()?.resource.parameters),
+        Change::CreateAccounts => {
+            let parameters = pacemaker::context()?.resource.parameters;
+            provision::create_replication_accounts(&parameters)?;
+            provision::order_gtid_domains(&parameters)
+        }
         Change::WriteAccountScript(host) => write_account_script(host),
         Change::AwaitData(parameters) => provision::await_data(parameters),
         Change::CancelAwaitData(parameters) => provision::cancel_await_data(parameters),

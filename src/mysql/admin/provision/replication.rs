@@ -1,4 +1,5 @@
-//! The replication that a server had before setup, for a rollback. A promotion deletes the source, and a restart resets `read_only`.
+//! The replication that a server had before setup: the GTIDs that it has left, and its state for a rollback. A promotion deletes
+//! the source, and a restart resets `read_only`.
 
 use std::time::Duration;
 
@@ -44,6 +45,18 @@ fn login(parameters: &Parameters) -> Result<Config> {
 
 fn observe(config: &Config) -> Result<Server> {
     connect::local(config, QUERY_TIMEOUT)?.observe()
+}
+
+/// Logs a statement without effect in each unordered GTID domain. It gets the highest number, so the domain has one last GTID.
+pub(crate) fn order_gtid_domains(parameters: &Parameters) -> Result<()> {
+    let config = config_of(parameters)?;
+    let server = observe(&config)?;
+    let mut connection = connect::local_connection(&config, QUERY_TIMEOUT)?;
+    for domain in server.gtids.mariadb.unordered_domains(&server.binlog_position.list) {
+        connection.run(format!("SET SESSION gtid_domain_id = {domain}"))?;
+        connection.run("FLUSH PRIVILEGES")?;
+    }
+    Ok(())
 }
 
 impl SavedReplication {

@@ -15,6 +15,21 @@ fn holds(history: &str, applied: &str, received: &str) -> GtidState {
 }
 
 #[test]
+fn a_domain_is_unordered_if_its_last_logged_gtid_is_not_the_highest() {
+    for (what, history, applied, last, expected) in [
+        ("the peer wrote last", "0-1-5", "0-2-6", "0-1-5", &[0][..]),
+        ("both used one number", "0-1-5", "0-2-5", "0-1-5", &[0]),
+        ("a lower number was logged last", "0-1-6,0-2-5", "0-2-5", "0-2-5", &[0]),
+        ("this server wrote last", "0-1-7,0-2-6", "0-2-6", "0-1-7", &[]),
+        ("a domain of another source", "0-1-5", "3-9-8", "0-1-5", &[]),
+        ("a peer that is writing", "1-1-5,2-2-3", "2-2-4", "1-1-5,2-2-3", &[]),
+    ] {
+        let server = holds(history, applied, "");
+        assert_eq!(server.unordered_domains(&list(last)), expected, "{what}");
+    }
+}
+
+#[test]
 fn lists_are_read_and_printed_as_the_server_does() {
     assert_eq!(list("0-1-5,1-2-7").to_string(), "0-1-5,1-2-7");
     assert_eq!(list("").to_string(), "");
