@@ -39,6 +39,7 @@ use crate::sys::netlink::Netlink;
 use config::Config;
 use decide::Placement;
 pub(crate) use relay::Relay;
+pub(crate) use route::forget_neighbour;
 pub(crate) use routed::default_interface;
 
 /// The addresses of this machine in the family of `like`, each with the length of its network.

@@ -1,4 +1,4 @@
-//! Reads links, networks, gateways and neighbours from the kernel. Decides nothing.
+//! Links, networks, gateways and neighbours in the kernel. Decides nothing.
 //!
 //! <https://docs.kernel.org/networking/netlink_spec/rt-route.html>
 
@@ -202,6 +202,26 @@ pub(crate) fn neighbours(netlink: &mut Netlink, like: IpAddr, link: u32) -> Resu
         .filter(|message| message.header.ifindex == link && message.header.family == family(like))
         .filter_map(|message| neighbour(&message))
         .collect())
+}
+
+/// Deletes a host from the kernel's neighbour (ARP) cache, so that the next packet resolves it again. A static entry stays.
+pub(crate) fn forget_neighbour(ip: IpAddr) -> Result<()> {
+    let mut netlink = Netlink::open()?;
+    let mut query = NeighbourMessage::default();
+    query.header.family = family(ip);
+    for answer in netlink.dump("list neighbours", &RouteNetlinkMessage::GetNeighbour(query))? {
+        if let RouteNetlinkMessage::NewNeighbour(mut entry) = answer
+            && neighbour(&entry).is_some_and(|it| it.ip == ip)
+            && entry.header.state != NeighbourState::Permanent
+        {
+            let attributes = &mut entry.attributes;
+            attributes.retain(|it| matches!(it, NeighbourAttribute::Destination(_)));
+            let doing = format!("delete {ip} from the neighbour cache");
+            let result = netlink.request(&doing, RouteNetlinkMessage::DelNeighbour(entry), 0);
+            unless(result, &[libc::ENOENT])?;
+        }
+    }
+    Ok(())
 }
 
 fn neighbour(message: &NeighbourMessage) -> Option<Neighbour> {

@@ -221,10 +221,38 @@ pub(crate) fn has_complete_data() -> Result<bool> {
 /// Whether any host has this address. Nearly every host accepts or refuses a connection to the SSH port, and the kernel reports an
 /// unused address as unreachable within 3 s. A timeout therefore means a host behind a firewall.
 pub(crate) fn is_in_use(ip: IpAddr) -> bool {
+    // The ARP cache keeps a former holder for up to a minute, which would cause a timeout too.
+    let _ = floating_ip::forget_neighbour(ip);
     let seems_used = || match TcpStream::connect_timeout(&SocketAddr::new(ip, 22), Duration::from_secs(4)) {
         Ok(_) => true,
         Err(error) => matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::TimedOut),
     };
     // The kernel reports a free address after 3 s. One late or lost report must not make it look used.
     seems_used() && seems_used()
+}
+
+#[cfg(test)]
+mod tests {
+    use nix::sched::{CloneFlags, unshare};
+
+    use super::*;
+    use crate::sys::command::Command;
+    use crate::sys::deadline::Deadline;
+
+    #[test]
+    fn an_address_that_is_only_in_the_arp_cache_is_free() {
+        // The namespace is that of this thread, and of the programs that it starts.
+        let in_namespace = || {
+            unshare(CloneFlags::CLONE_NEWNET).expect("namespaces: run this as root");
+            let network = "ip link set lo up; ip link add eth0 up type veth peer name eth1; ip link set eth1 up
+                ip address add 192.0.2.1/24 dev eth0; ip address add 2001:db8::1/64 dev eth0 nodad
+                for vip in 192.0.2.100 2001:db8::100; do
+                    ip neighbour add $vip lladdr 02:00:00:00:00:02 dev eth0 nud reachable
+                done";
+            let shell = Command::new("sh").args(["-ec", network]);
+            shell.output(Deadline::after(Duration::from_secs(60))).unwrap();
+            ["192.0.2.100", "2001:db8::100", "192.0.2.1"].map(|ip| is_in_use(ip.parse().unwrap()))
+        };
+        assert_eq!(std::thread::spawn(in_namespace).join().unwrap(), [false, false, true]);
+    }
 }
