@@ -57,11 +57,7 @@ pub(super) fn apply(change: &Change) -> Result<()> {
         Change::CreateAdmin(parameters, login) => provision::create_admin(parameters, login.as_ref()),
         Change::RestoreReplication(saved) => restored::keep(&saved.restore()),
         Change::DropAdmin(parameters) => provision::drop_admin(parameters),
-        Change::CreateAccounts => {
-            let parameters = pacemaker::context()?.resource.parameters;
-            provision::create_replication_accounts(&parameters)?;
-            provision::order_gtid_domains(&parameters)
-        }
+        Change::CreateAccounts => prepare_donor(&pacemaker::context()?.resource.parameters),
         Change::WriteAccountScript(host) => write_account_script(host),
         Change::AwaitData(parameters) => provision::await_data(parameters),
         Change::CancelAwaitData(parameters) => provision::cancel_await_data(parameters),
@@ -110,6 +106,11 @@ pub(crate) fn restore_hosts() -> Result<()> {
 
 fn run(command: &Command) -> Result<()> {
     command.output(Deadline::after(COMMAND_LIMIT)).map(drop)
+}
+
+fn prepare_donor(parameters: &Parameters) -> Result<()> {
+    provision::create_replication_accounts(parameters)?;
+    provision::order_gtid_domains(parameters)
 }
 
 fn write_account_script(host: &str) -> Result<()> {
