@@ -29,6 +29,7 @@ pub(crate) mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod text;
+mod work;
 
 use serde::{Deserialize, Serialize};
 

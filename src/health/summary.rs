@@ -4,7 +4,7 @@ use super::model::{Assessment, Outcome, Service, Summary};
 use super::notices::notices;
 use super::problems::problems;
 use super::rows::row;
-use super::{Health, backlog, backups, comparison, dual_primary, failover, service};
+use super::{Health, backlog, backups, comparison, dual_primary, failover, service, work};
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::Overview;
@@ -67,6 +67,7 @@ pub(crate) fn summarize(context: &ClusterContext, overview: &Overview) -> Summar
         failover_seconds,
         verified_at: comparison::record(context).at,
         backups: backups::status(context, &overview.backups),
+        work: work::status(overview),
         problems,
         notices: notices(context, overview),
         candidates,

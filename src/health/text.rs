@@ -1,7 +1,7 @@
 //! The status as text.
 
 use super::model::{Problem, Role, Row, Summary};
-use super::{Health, backlog, latency};
+use super::{Health, backlog, latency, work};
 use crate::code::Code;
 use crate::output::{self, Colour};
 
@@ -22,6 +22,9 @@ pub(crate) fn print(summary: &Summary) {
     }
     if let Some(backups) = &summary.backups {
         output::say_wrapped("", &backups.describe());
+    }
+    for running in summary.work.iter().flatten() {
+        output::say_wrapped("", &work::describe(running));
     }
     output::say("");
     let header = ["NODE", "ROLE", "SEMI-SYNC", "LAG"].map(str::to_owned).to_vec();

@@ -10,6 +10,7 @@ use crate::error::{Error, Result, seconds};
 use crate::health::model::Problem;
 use crate::health::{Health, comparison};
 use crate::mysql::records::comparisons::{self, Record, Scope};
+use crate::mysql::records::work::{self, WorkKind};
 use crate::mysql::verify::{Comparison, TableName, Verdict};
 use crate::output::{self, Colour, Ticker};
 
@@ -82,6 +83,7 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
         let noun = if tables.len() == 1 { "table" } else { "tables" };
         output::say(&format!("Comparing {} {noun} on {}.", tables.len(), nodes.join(", ")));
     }
+    let _work = work::begin_on(&context.resource.id, &nodes, WorkKind::Verify);
     let (mut verdicts, mut findings) = (BTreeMap::new(), Vec::new());
     let ticker = (!options.json).then(Ticker::start);
     for (table, number) in tables.iter().zip(1..) {

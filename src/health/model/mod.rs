@@ -4,4 +4,4 @@ mod problem;
 mod summary;
 
 pub(crate) use problem::{Problem, ProblemKind, cure_command};
-pub(crate) use summary::{Assessment, Backups, Candidate, Outcome, Prediction, Role, Row, Service, Summary};
+pub(crate) use summary::{Assessment, Backups, Candidate, NodeWork, Outcome, Prediction, Role, Row, Service, Summary};

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::problem::{Problem, ProblemKind};
 use crate::health::Health;
-use crate::mysql::admin::overview::Backlog;
+use crate::mysql::admin::overview::{Backlog, WorkKind};
 
 /// Also what `baton status --json` prints. Fields may be added, none is renamed or removed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -35,6 +35,9 @@ pub(crate) struct Summary {
     /// Null unless `baton backup setup` was run.
     #[serde(default)]
     pub(crate) backups: Option<Backups>,
+    /// baton's own work that is running; null if unknown. It does not affect `state`.
+    #[serde(default)]
+    pub(crate) work: Option<Vec<NodeWork>>,
     /// The first two lines of the text output.
     pub(crate) summary: [String; 2],
     /// One entry for each database node.
@@ -101,6 +104,17 @@ impl Row {
     pub(crate) fn works(&self) -> bool {
         self.is_working_replica() || self.role == Role::Primary && (self.replicating || !self.should_replicate)
     }
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct NodeWork {
+    /// The node on which it runs.
+    pub(crate) node: String,
+    /// What is running.
+    pub(crate) kind: WorkKind,
+    /// When it began, in RFC 3339 format (UTC).
+    pub(crate) since: String,
 }
 
 /// The names in JSON are released, and some differ from those in the text.

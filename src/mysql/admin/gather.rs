@@ -15,10 +15,11 @@ use crate::mysql::agent::host::Host;
 use crate::mysql::config::{self, Config};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::node::ClusterState;
-use crate::mysql::records::{backup_state, stored};
+use crate::mysql::records::{backup_state, stored, work};
 use crate::mysql::server::observe;
 use crate::mysql::state::{
-    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Latency, NodeReport, Notices, Request, Seen, Server,
+    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Latency, NodeReport, Notices, Request, RunningWork,
+    Seen, Server,
 };
 use crate::ocf::env::Context;
 use crate::sys::deadline::Deadline;
@@ -39,6 +40,7 @@ struct Reports {
     notices: BTreeMap<String, Notices>,
     latencies: BTreeMap<String, Latency>,
     of_services: BTreeMap<String, NodeReport>,
+    work: BTreeMap<String, Vec<RunningWork>>,
 }
 
 impl Overview {
@@ -61,7 +63,10 @@ impl Overview {
                 remote(&config, node, patience)
             }
         };
-        let (mut members, reports) = both(|| at_once(nodes, ask), || reports(resource, &context, &config));
+        let (mut members, reports) = both(
+            || at_once(nodes, ask),
+            || reports(resource, own_name, &context, &config),
+        );
         let (mut reports, unheard) = match reports {
             Ok(reports) => (reports, None),
             Err(error) => (Reports::default(), Some(error)),
@@ -110,12 +115,13 @@ impl Overview {
     }
 }
 
-fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Reports> {
+fn reports(resource: &Resource, own_name: &str, context: &Context, config: &Config) -> Result<Reports> {
     let host = || match resource.topology() {
         Topology::DualPrimary => Host::in_cluster(context, config, None),
         Topology::Standalone | Topology::SinglePrimary => Host::open(context, config, None),
     };
-    let (((statuses, latencies), (backlogs, of_services)), (conditions, (failures, notices))) = both(
+    let tools = Tools::new(context.sbin_dir(), context.deadline);
+    let (((statuses, latencies), (backlogs, of_services)), ((conditions, work), (failures, notices))) = both(
         || {
             both(
                 || both(|| host()?.acker_statuses(), || host()?.latencies()),
@@ -124,7 +130,12 @@ fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Re
         },
         || {
             both(
-                || host()?.conditions(),
+                || {
+                    both(
+                        || host()?.conditions(),
+                        || work::running(&tools, &resource.id, own_name),
+                    )
+                },
                 || both(|| host()?.failures(), || host()?.notices()),
             )
         },
@@ -137,6 +148,7 @@ fn reports(resource: &Resource, context: &Context, config: &Config) -> Result<Re
         notices: notices.unwrap_or_default(),
         latencies: latencies.unwrap_or_default(),
         of_services: of_services?,
+        work: work?,
     })
 }
 
@@ -146,6 +158,7 @@ fn add_reports(member: &mut Member, reports: &mut Reports, epoch: Option<&Epoch>
     member.failure = reports.failures.remove(node);
     member.latency = reports.latencies.remove(node);
     member.report = reports.of_services.remove(node);
+    member.work = reports.work.remove(node).unwrap_or_default();
     member.notices = reports.notices.remove(node).unwrap_or_default();
     if member.server.as_ref().is_ok_and(|it| !it.gtids.pending().is_empty()) {
         member.backlog = reports.backlogs.remove(node);
@@ -257,6 +270,7 @@ pub(super) fn silent(node: &str, error: String, access: Access) -> Member {
         latency: None,
         notices: Notices::default(),
         report: None,
+        work: Vec::new(),
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) use crate::mysql::state::Series;
 use crate::mysql::state::{AckerStatus, Epoch, Link, Server};
 pub(crate) use crate::mysql::state::{
     ActionFailure, Backlog, Bottleneck, CRASH_WINDOW_MINUTES, Condition, Cure, DiskUsage, FailedAction, FileDamage,
-    Hook, HookFailure, Latency, LongTransaction, NodeReport, Notices, REPEATED_CRASHES, Speed,
+    Hook, HookFailure, Latency, LongTransaction, NodeReport, Notices, REPEATED_CRASHES, RunningWork, Speed, WorkKind,
 };
 
 pub(crate) struct Overview {
@@ -56,6 +56,8 @@ pub(crate) struct Member {
     pub(crate) notices: Notices,
     /// None while `baton maintain` does not run there, and from release 1.0.
     pub(crate) report: Option<NodeReport>,
+    /// baton's own work on this node, oldest first. Unknown if [`Overview::unheard`] is set.
+    pub(crate) work: Vec<RunningWork>,
 }
 
 /// What other nodes get when they log in to a server. Its own node knows more, but must reach the same verdict.

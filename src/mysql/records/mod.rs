@@ -6,3 +6,4 @@ pub(crate) mod history;
 mod phases;
 pub(crate) mod repairs;
 pub(crate) mod stored;
+pub(crate) mod work;

@@ -18,6 +18,7 @@ mod record;
 mod report;
 mod sample;
 mod semi_sync;
+mod work;
 
 use std::time::Duration;
 
@@ -37,6 +38,7 @@ pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role, Series};
 pub(crate) use report::{CRASH_WINDOW_MINUTES, FileDamage, NodeReport, REPEATED_CRASHES};
 pub(crate) use sample::{LogEnd, LogFile, Sample, Transaction};
 pub(crate) use semi_sync::{NO_FALLBACK_MS, SemiSync};
+pub(crate) use work::{RunningWork, WorkKind};
 
 /// The server process that owns the data directory.
 #[derive(Debug, Clone, PartialEq, Eq)]

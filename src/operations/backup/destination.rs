@@ -11,6 +11,7 @@ use crate::mysql::backup::archive::Backup;
 use crate::mysql::backup::copy_back::{Outcome, Primary, Scope, TableName};
 use crate::mysql::backup::install::Installation;
 use crate::mysql::backup::scratch::Scratch;
+use crate::mysql::records::work::WorkKind;
 use crate::operations::consent::{Consent, end_dry_run};
 use crate::output::{self, Colour};
 use crate::platform::distribution::Distribution;
@@ -75,6 +76,13 @@ impl Destination {
         if let Destination::Scratch = self { own } else { transfer }
     }
 
+    pub(super) fn work_kind(&self) -> WorkKind {
+        match self {
+            Destination::Primary(_) => WorkKind::LiveRestore,
+            Destination::Scratch | Destination::NewServer => WorkKind::ScratchRestore,
+        }
+    }
+
     /// The node that must do the work, unless this one can.
     pub(super) fn other_node(&self, location: &Location<'_>) -> Result<Option<String>> {
         let is_member =
@@ -95,7 +103,12 @@ impl Destination {
     }
 
     /// None if no earlier restore has stopped halfway through its exchange of the tables.
-    pub(super) fn finish_interrupted(&self, scratch: &Scratch, consent: Consent) -> Result<Option<Health>> {
+    pub(super) fn finish_interrupted(
+        &self,
+        location: &Location<'_>,
+        scratch: &Scratch,
+        consent: Consent,
+    ) -> Result<Option<Health>> {
         let Destination::Primary(_) = self else { return Ok(None) };
         let mut primary = Primary::connect(scratch)?;
         if !primary.has_unfinished_swap()? {
@@ -106,6 +119,7 @@ impl Destination {
             return Ok(Some(health));
         }
         context::note_change();
+        let _work = location.begin_work(WorkKind::LiveRestore);
         print_problems(&primary.finish_swap()?);
         say(
             "The earlier restore is finished, and the previous tables are in SCHEMA_before_restore_TIME. Check events and foreign \

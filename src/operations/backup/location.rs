@@ -11,6 +11,7 @@ use crate::mysql::backup::archive::{self, Archive};
 use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::{BackupReport, Position, archiver};
 use crate::mysql::records::backup_state;
+use crate::mysql::records::work::{self, WorkGuard, WorkKind};
 use crate::output;
 use crate::remote;
 use crate::sys::clock;
@@ -114,6 +115,12 @@ impl<'a> Location<'a> {
         self.context
             .as_ref()
             .map_or_else(clock::host_name, |it| it.own_name.clone())
+    }
+
+    /// Outside a cluster there is nobody to tell.
+    pub(super) fn begin_work(&self, kind: WorkKind) -> Option<WorkGuard> {
+        let context = self.context.as_ref()?;
+        Some(work::begin(&context.resource.id, &context.own_name, kind))
     }
 
     pub(super) fn scratch(&self, name: &str) -> Result<Scratch> {

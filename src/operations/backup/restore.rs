@@ -12,6 +12,7 @@ use crate::mysql::backup::plan::{self, Period, Until};
 use crate::mysql::backup::replay::{Failure, Goal, Replayed};
 use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::{Position, search};
+use crate::mysql::records::work::WorkKind;
 use crate::operations::consent::{Consent, end_dry_run};
 use crate::output::{self, Colour, Ticker};
 use crate::sys::clock;
@@ -79,7 +80,7 @@ pub(crate) fn run(context: Result<ClusterContext>, options: &Options) -> Result<
     if let Some(node) = node {
         return location.continue_on(&node, options.arguments(until.as_ref()));
     }
-    if let Some(health) = destination.finish_interrupted(&scratch, options.consent)? {
+    if let Some(health) = destination.finish_interrupted(location, &scratch, options.consent)? {
         return Ok(health);
     }
     let restore = Restore {
@@ -198,6 +199,7 @@ impl Restore<'_> {
         } else {
             scratch.claim()?
         };
+        let _work = self.location.begin_work(self.destination.work_kind());
         let built = match self.options.continues {
             true => scratch.replay(period, goal, tell),
             false => build(self.location, scratch, period, goal, tell),
@@ -224,6 +226,7 @@ impl Restore<'_> {
 
     fn start_again(&self) -> Result<Health> {
         let (backup, _lock) = (&self.existing()?, self.scratch.lock()?);
+        let _work = self.location.begin_work(WorkKind::ScratchRestore);
         Ticker::during(|| {
             self.scratch
                 .replay(Period { backup, segments: &[] }, &Goal::default(), &|_| {})

@@ -11,6 +11,7 @@ use crate::mysql::backup::plan::{self, Period, Until};
 use crate::mysql::backup::replay::Goal;
 use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::{Position, Verification};
+use crate::mysql::records::work::WorkKind;
 use crate::output::{self, Colour, Ticker};
 use crate::sys::clock;
 
@@ -46,6 +47,7 @@ pub(super) fn run(context: Result<ClusterContext>, options: &location::Options) 
         "Verifying the backup of {}.",
         clock::exact(period.backup.finished)
     ));
+    let _work = location.begin_work(WorkKind::TestRestore);
     let ticker = Ticker::start();
     let failure = match verify(location, "verify", &archives, period, &|text| ticker.describe(text)) {
         Ok(Verdict::Good { transactions, tables }) => {

@@ -15,6 +15,7 @@ use crate::mysql::dual_primary::resolve;
 use crate::mysql::rebuild::{self, OldData, Transfer};
 use crate::mysql::records::comparisons;
 use crate::mysql::records::repairs::{self, Action};
+use crate::mysql::records::work::{self, WorkKind};
 use crate::mysql::{heals_itself, state_directory};
 use crate::operations::peer;
 use crate::operations::standby::{pause_as, pause_now};
@@ -56,6 +57,9 @@ pub(crate) fn execute(context: &mut ClusterContext, request: &Request, plan: &Pl
         })?;
     }
     take_out_of_service(context, &request.trigger, &plan.from)?;
+    // Not earlier: the standby may need a switchover, which this work would block.
+    let _work = work::begin(&context.resource.id, &context.own_name, WorkKind::Rebuild);
+    let _donor = work::begin(&context.resource.id, &plan.from, WorkKind::Donor);
     copy(context, request, &plan.from)?;
     // The node must return to service in any case.
     if let Err(error) = record(context, &request.trigger, &plan.from) {

@@ -20,8 +20,9 @@ use crate::health::backups::{Reports, to_mirror};
 use crate::mysql::backup::archive::{Archive, Backup};
 use crate::mysql::backup::archiver::Assignment;
 use crate::mysql::backup::take::Partial;
-use crate::mysql::backup::{BackupReport, BackupSettings, MirrorRequest, copy_back, directory, mirror, plan};
-use crate::mysql::records::backup_state;
+use crate::mysql::backup::{BackupReport, BackupSettings, MirrorRequest, copy_back, directory, plan};
+use crate::mysql::records::work::WorkKind;
+use crate::mysql::records::{backup_state, work};
 use crate::mysql::state_directory;
 use crate::operations::backup::assignment::{assignment, is_healthy_replica, prepare_directory, source};
 use crate::operations::backup::destination::SCRATCH_NAMES;
@@ -255,9 +256,8 @@ impl Service {
             {
                 let (own, node) = (assignment.clone(), node.clone());
                 // The recipient reports the result.
-                Task::default().start(move |_| {
-                    mirror::send(&own.resource, &own.root, &node, &request).inspect_err(|error| eprintln!("{error}"))
-                });
+                Task::default()
+                    .start(move |_| task::send(&own, &node, &request).inspect_err(|error| eprintln!("{error}")));
             }
         }
         if let Some((from, backup)) = to_mirror(reports, &assignment.own_name)
@@ -310,7 +310,10 @@ impl Service {
                 command,
                 until,
             };
+            let resource = context.resource.id.clone();
+            let node = context.own_name.clone();
             self.shipping.start(move |shared| {
+                let _work = work::begin(&resource, &node, WorkKind::Shipping);
                 task::ship(&shipped.command, &root, shared)?;
                 store::save_file(&file, &shipped)
             });

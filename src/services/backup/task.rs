@@ -12,6 +12,7 @@ use crate::mysql::backup::progress::Progress;
 use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::take::Partial;
 use crate::mysql::backup::{BackupEntry, MirrorRequest, archive, mirror};
+use crate::mysql::records::work::{self, WorkGuard, WorkKind};
 use crate::operations::backup::verify;
 use crate::output;
 use crate::sys::clock;
@@ -99,7 +100,12 @@ pub(super) fn error_of(thread: JoinHandle<Result<()>>) -> Option<String> {
     Some(format!("{:.600}", output::printable(&error.to_string())))
 }
 
+fn begin(assignment: &Assignment, kind: WorkKind) -> WorkGuard {
+    work::begin(&assignment.resource.id, &assignment.own_name, kind)
+}
+
 pub(super) fn back_up(assignment: &Assignment, shared: &Shared) -> Result<()> {
+    let _work = begin(assignment, WorkKind::Backup);
     let partial = Partial::of(assignment);
     partial.remove()?;
     let mut progress = Progress::new(assignment, &partial)?;
@@ -113,6 +119,7 @@ pub(super) fn back_up(assignment: &Assignment, shared: &Shared) -> Result<()> {
 }
 
 pub(super) fn verify(assignment: &Assignment, directory: &Path, shared: &Shared) -> Result<()> {
+    let _work = begin(assignment, WorkKind::TestRestore);
     let deadline = Some(Deadline::after(TIMEOUT));
     let verified = run_job("test-restore", &assignment.resource, || shared.go_on(deadline));
     verified.and(remove_leftovers(assignment, directory))
@@ -137,12 +144,18 @@ fn run_job(job: &str, resource: &Resource, watch: impl FnMut() -> Result<()>) ->
 }
 
 pub(super) fn mirror(assignment: &Assignment, from: &str, backup: &BackupEntry, shared: &Shared) -> Result<()> {
+    let _work = begin(assignment, WorkKind::ReceiveBackup);
     if mirror::link(&assignment.root, from, backup)? {
         return Ok(());
     }
     mirror::receive(&assignment.resource, &assignment.root, from, backup, |request| {
         shared.get().request = Some(request)
     })
+}
+
+pub(super) fn send(assignment: &Assignment, to: &str, request: &MirrorRequest) -> Result<()> {
+    let _work = begin(assignment, WorkKind::SendBackup);
+    mirror::send(&assignment.resource, &assignment.root, to, request)
 }
 
 pub(super) fn ship(command: &str, root: &Path, shared: &Shared) -> Result<()> {

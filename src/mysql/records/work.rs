@@ -1,0 +1,228 @@
+//! Records which of baton's long-running work is in progress, and where.
+//!
+//! Each piece of work has a file that names its process, so its own node knows exactly what runs. For the other nodes, the process
+//! publishes all of these in a private attribute, as a lease: what a killed process has published expires by itself.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::store::{self, key};
+use crate::cluster::{Cluster, Tools, attribute_daemon};
+use crate::error::{Error, Result};
+use crate::format;
+use crate::mysql::state::RunningWork;
+pub(crate) use crate::mysql::state::WorkKind;
+use crate::ocf::env::Env;
+use crate::sys::deadline::Deadline;
+use crate::sys::process::Process;
+use crate::sys::{clock, files, random};
+
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(3);
+const LEASE_SECONDS: u64 = 10;
+const TOOL_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Entry {
+    /// The node that has the load. A donor's entry comes from the recipient.
+    node: String,
+    #[serde(flatten)]
+    work: RunningWork,
+}
+
+#[derive(Serialize, Deserialize)]
+struct WorkFile {
+    process: Process,
+    entries: Vec<Entry>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Lease {
+    /// In seconds since 1970.
+    renewed_at: i64,
+    entries: Vec<Entry>,
+}
+
+fn attribute(resource: &str) -> String {
+    key(resource, "work")
+}
+
+fn directory(resource: &str) -> PathBuf {
+    Path::new(files::RUN_DIRECTORY).join(format!("{resource}.work"))
+}
+
+/// The work counts as running until this is dropped, or its process ends.
+#[must_use]
+pub(crate) struct WorkGuard {
+    /// The thread that renews the lease, until the sender is dropped.
+    publisher: Option<(Sender<()>, JoinHandle<()>)>,
+}
+
+/// Records work on one node. The work goes ahead even if it cannot be recorded.
+pub(crate) fn begin(resource: &str, node: &str, kind: WorkKind) -> WorkGuard {
+    begin_on(resource, &[node.to_owned()], kind)
+}
+
+/// The same for work that runs on several nodes.
+pub(crate) fn begin_on(resource: &str, nodes: &[String], kind: WorkKind) -> WorkGuard {
+    let file = match create_file(&directory(resource), nodes, kind) {
+        Ok(file) => file,
+        Err(error) => {
+            eprintln!("baton status will not show that {kind} is running: {error}");
+            return WorkGuard { publisher: None };
+        }
+    };
+    let resource = resource.to_owned();
+    let (running, ended) = mpsc::channel();
+    let thread = std::thread::spawn(move || {
+        // The next renewal or the expiry makes up for a failure.
+        let _ = publish(&resource);
+        while ended.recv_timeout(RENEWAL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            let _ = publish(&resource);
+        }
+        let _ = files::remove(&file);
+        let _ = publish(&resource);
+    });
+    WorkGuard {
+        publisher: Some((running, thread)),
+    }
+}
+
+impl Drop for WorkGuard {
+    fn drop(&mut self) {
+        if let Some((running, thread)) = self.publisher.take() {
+            drop(running);
+            let _ = thread.join();
+        }
+    }
+}
+
+/// The work on each node that has any, oldest first.
+pub(crate) fn running(tools: &Tools, resource: &str, own_name: &str) -> Result<BTreeMap<String, Vec<RunningWork>>> {
+    let cluster = Cluster::outside_action(tools.clone(), resource, own_name);
+    let name = attribute(resource);
+    let mut entries = local_entries(&directory(resource))?;
+    for (node, text) in cluster.private_of_all(&name)? {
+        if node == own_name {
+            continue;
+        }
+        let lease: Lease = format::value(text).map_err(|defect| Error::Unreadable {
+            place: format!("attribute {name} of {node}"),
+            why: format!("{defect}; to delete it, run there: attrd_updater --private --delete --name {name}"),
+        })?;
+        if lease.is_valid_at(clock::unix_seconds()) {
+            entries.extend(lease.entries);
+        }
+    }
+    entries.sort_by_key(|entry| entry.work.since);
+    let mut by_node: BTreeMap<String, Vec<RunningWork>> = BTreeMap::new();
+    for entry in entries {
+        by_node.entry(entry.node).or_default().push(entry.work);
+    }
+    Ok(by_node)
+}
+
+impl Lease {
+    /// A clock that is set back must not prolong it.
+    fn is_valid_at(&self, now: i64) -> bool {
+        now.abs_diff(self.renewed_at) <= LEASE_SECONDS
+    }
+}
+
+fn create_file(directory: &Path, nodes: &[String], kind: WorkKind) -> Result<PathBuf> {
+    let process = Process::find(std::process::id().cast_signed())
+        .ok_or_else(|| Error::State("cannot find this process in /proc".to_owned()))?;
+    let work = RunningWork {
+        kind,
+        since: clock::unix_seconds(),
+    };
+    let mut entries = Vec::new();
+    for node in nodes {
+        entries.push(Entry {
+            node: node.clone(),
+            work,
+        });
+    }
+    let path = directory.join(format!("{}.json", random::hex::<8>()?));
+    store::save_file(&path, &WorkFile { process, entries })?;
+    Ok(path)
+}
+
+/// The work of this node's processes. Deletes the files of those that have ended.
+fn local_entries(directory: &Path) -> Result<Vec<Entry>> {
+    let failed = |error| Error::file("cannot list", directory, error);
+    let listing = match std::fs::read_dir(directory) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        listing => listing.map_err(failed)?,
+    };
+    let mut entries = Vec::new();
+    for item in listing {
+        let path = item.map_err(failed)?.path();
+        if path.extension().is_none_or(|extension| extension != "json") {
+            continue;
+        }
+        match store::load_file::<WorkFile>(&path)? {
+            Some(file) if file.process.is_alive() => entries.extend(file.entries),
+            Some(_) | None => drop(files::remove(&path)),
+        }
+    }
+    entries.sort();
+    Ok(entries)
+}
+
+fn publish(resource: &str) -> Result<()> {
+    if attribute_daemon().is_none() {
+        return Ok(());
+    }
+    let tools = Tools::new(Env::from_process().sbin_dir(), Deadline::after(TOOL_TIMEOUT));
+    let cluster = Cluster::outside_action(tools, resource, "");
+    loop {
+        let lease = Lease {
+            renewed_at: clock::unix_seconds(),
+            entries: local_entries(&directory(resource))?,
+        };
+        if lease.entries.is_empty() {
+            cluster.delete_private(&attribute(resource))?;
+        } else {
+            cluster.set_private(&attribute(resource), &store::encode(&lease)?)?;
+        }
+        // Otherwise this may have overwritten a newer list, of other work that began or ended meanwhile.
+        if local_entries(&directory(resource))? == lease.entries {
+            return Ok(());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn work_ends_with_its_process() {
+        let directory = tempfile::tempdir().unwrap();
+        let nodes = ["n1".to_owned()];
+        create_file(directory.path(), &nodes, WorkKind::Backup).unwrap();
+        let path = create_file(directory.path(), &nodes, WorkKind::Shipping).unwrap();
+        assert_eq!(local_entries(directory.path()).unwrap().len(), 2);
+
+        let mut file: WorkFile = store::load_file(&path).unwrap().unwrap();
+        file.process.pid = i32::MAX;
+        store::save_file(&path, &file).unwrap();
+        let entries = local_entries(directory.path()).unwrap();
+        assert!(entries.len() == 1 && entries[0].work.kind == WorkKind::Backup && !path.exists());
+    }
+
+    #[test]
+    fn a_lease_expires_and_may_name_unknown_work() {
+        let text = r#"{"format":2,"renewed_at":100,"entries":[{"node":"n2","kind":"upgrade","since":7}]}"#;
+        let lease: Lease = format::value(text).unwrap();
+        assert_eq!(lease.entries[0].work.kind, WorkKind::Other);
+        assert!(lease.is_valid_at(95) && lease.is_valid_at(110));
+        assert!(!lease.is_valid_at(111) && !lease.is_valid_at(89));
+    }
+}
