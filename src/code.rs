@@ -101,6 +101,7 @@ pub(crate) enum Code {
     PacemakerBusy,
     AgentError,
     UnreadableState,
+    UnreadableReport,
     Maintenance,
     Standby,
     Unmanaged,
@@ -146,6 +147,7 @@ pub(crate) enum Code {
     NoPrimaryKey,
     NoRoomToRebuild,
     OtherChannel,
+    NotChecked,
     // From a release that has no code for the problem, or one that this release does not know.
     #[default]
     #[serde(other)]

@@ -45,7 +45,11 @@ impl Detector {
             if present.contains_key(topic) {
                 level.duration = (level.duration + step).min(threshold(topic, delay));
                 level.last_seen = now;
-            } else if is_open(topic) && !can_have_ended(topic, snapshot) {
+            } else if ledger
+                .open
+                .iter()
+                .any(|open| open.topic == *topic && !can_have_ended(open, snapshot))
+            {
                 level.last_seen = now;
             } else {
                 level.duration = level.duration.min(delay).saturating_sub(step);
@@ -78,7 +82,7 @@ impl Detector {
                     });
                     alerts.push(alert);
                 }
-                (Some(index), None) if level.duration.is_zero() && can_have_ended(topic, snapshot) => {
+                (Some(index), None) if level.duration.is_zero() && can_have_ended(&ledger.open[index], snapshot) => {
                     alerts.push(end(snapshot, &ledger.open.remove(index), level.last_seen));
                 }
                 _ => {}
@@ -165,18 +169,36 @@ fn topics(status: &Summary) -> BTreeMap<Topic, Vec<&Problem>> {
 }
 
 /// A problem is also absent when a worse one hides it, or when this node cannot see it. That is not its end.
-fn can_have_ended(topic: &Topic, snapshot: &Snapshot) -> bool {
+fn can_have_ended(open: &OpenProblem, snapshot: &Snapshot) -> bool {
+    let topic = &open.topic;
     let status = &snapshot.status;
     let row = topic.node.as_deref().and_then(|node| status.row(node));
     let works = row.is_none_or(Row::works);
     match topic.kind {
-        _ if !snapshot.is_complete => false,
+        _ if !snapshot.is_complete || is_unknown(open, snapshot) => false,
         ProblemKind::FailoverUnsafe => status.failover_safe,
         ProblemKind::NodeOffline => true,
         ProblemKind::SemiSync if !status.problems.is_empty() => {
             works && status.nodes.iter().any(|row| row.acknowledges)
         }
         _ => works,
+    }
+}
+
+/// Whether the report or record that showed this problem cannot be read now.
+fn is_unknown(open: &OpenProblem, snapshot: &Snapshot) -> bool {
+    const OF_SERVICE: [Code; 3] = [Code::CorruptFiles, Code::RepeatedCrashes, Code::BackupFailed];
+    let status = &snapshot.status;
+    match (open.topic.kind, &open.topic.node) {
+        (ProblemKind::Backup, _) if status.has_unknown_backups() => true,
+        (ProblemKind::DataDiffers, _) => status.has_unreadable_state(),
+        (ProblemKind::NodeOffline, _) | (_, None) => false,
+        (_, Some(node)) => {
+            let is_of_service = open.codes.iter().any(|code| OF_SERVICE.contains(code));
+            let mut notices = status.notices.iter();
+            is_of_service && snapshot.without_report.contains(node)
+                || notices.any(|notice| notice.code == Code::UnreadableReport && notice.node.as_ref() == Some(node))
+        }
     }
 }
 

@@ -11,9 +11,10 @@ use super::ledger::{Ledger, Pending};
 use super::receiver::Receiver;
 use super::sender::is_sender;
 use super::{mail, webhook};
+use crate::code::Code;
 use crate::format::released_tests::opens_whole;
 use crate::health::Health;
-use crate::health::model::Role;
+use crate::health::model::{Problem, Role};
 use crate::health::snapshot::Snapshot;
 use crate::health::tests::snapshot;
 use crate::mysql::admin::overview::tests::Fault;
@@ -102,6 +103,35 @@ fn each_automatic_repair_is_announced_once() {
         node.edited(30..90, &[], |it| repaired(it, 3)),
         ["Repaired automatically: n2"; 2]
     );
+}
+
+#[test]
+fn a_problem_whose_report_is_unknown_has_not_ended() {
+    type Edit = fn(&mut Snapshot);
+    fn show(snapshot: &mut Snapshot, code: Code) {
+        snapshot.status.problems.push(Problem::on("n2", "", None).coded(code));
+    }
+    let cases: [(Edit, Edit); 3] = [
+        (
+            |snapshot| show(snapshot, Code::BackupOverdue),
+            |snapshot| snapshot.status.backups = serde_json::from_str(r#"{"directory": "", "unknown": ""}"#).unwrap(),
+        ),
+        (
+            |snapshot| show(snapshot, Code::CorruptFiles),
+            |snapshot| snapshot.without_report = vec!["n2".to_owned()],
+        ),
+        (
+            |snapshot| show(snapshot, Code::DiskLow),
+            |snapshot| snapshot.status.notices = vec![Problem::on("n2", "", None).coded(Code::UnreadableReport)],
+        ),
+    ];
+    for (present, unknown) in cases {
+        let mut node = Node::default();
+        assert_eq!(node.edited(0..60, &[], present).len(), 1);
+        assert_eq!(node.edited(60..300, &[], unknown), [""; 0]);
+        let titles = node.edited(300..400, &[], |snapshot| snapshot.without_report.clear());
+        assert!(titles[0].starts_with("Resolved"), "{titles:?}");
+    }
 }
 
 #[test]

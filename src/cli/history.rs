@@ -2,7 +2,7 @@
 
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
-use crate::error::{Result, seconds};
+use crate::error::{Error, Result, seconds};
 use crate::health::problems::unreadable_state;
 use crate::health::{Health, promotions};
 use crate::mysql::dual_primary::incidents;
@@ -33,9 +33,10 @@ pub(super) fn run(context: &ClusterContext, options: &Options) -> Result<Health>
         Topology::Standalone | Topology::SinglePrimary => list_promotions(context, count, json)?,
         Topology::DualPrimary => list_incidents(context, count, json)?,
     };
+    let unreadable = repairs::unreadable(&context.configuration, &context.resource.id);
     match (options.repairs, json) {
         (true, true) => output::say(&to_json(&repairs)?),
-        (true, false) if repairs.is_empty() => output::say("No automatic repair is on record."),
+        (true, false) if repairs.is_empty() && unreadable.is_none() => output::say("No automatic repair is on record."),
         (true, false) => repairs.iter().for_each(print_repair),
         (false, false) if !repairs.is_empty() => {
             output::say("\nAutomatic repairs:");
@@ -43,7 +44,15 @@ pub(super) fn run(context: &ClusterContext, options: &Options) -> Result<Health>
         }
         (false, _) => {}
     }
-    Ok(health)
+    match unreadable {
+        Some(error) if options.repairs || !json => Ok(warn_incomplete("automatic repairs", &error)),
+        Some(_) | None => Ok(health),
+    }
+}
+
+fn warn_incomplete(what: &str, error: &Error) -> Health {
+    eprintln!("Some {what} are unknown: {}", output::printable(&error.to_string()));
+    Health::Degraded
 }
 
 fn print_repair(repair: &Repair) {
@@ -59,18 +68,22 @@ fn list_incidents(context: &ClusterContext, count: usize, json: bool) -> Result<
     );
     incidents.reverse();
     incidents.truncate(count);
+    let health = match incidents::unreadable(&context.configuration, &context.resource.id) {
+        Some(error) => warn_incomplete("crashes and fencings", &error),
+        None => Health::Fine,
+    };
     if json {
         output::say(&to_json(&incidents)?);
-        return Ok(Health::Fine);
+        return Ok(health);
     }
-    if incidents.is_empty() {
+    if incidents.is_empty() && health == Health::Fine {
         output::say("No crash or fencing is on record.");
     }
     for incident in &incidents {
         let title = format!("{}  {}  ", clock::local(&incident.at), incident.node);
         output::say_wrapped(&title, &incident.cause);
     }
-    Ok(Health::Fine)
+    Ok(health)
 }
 
 fn list_promotions(context: &ClusterContext, count: usize, json: bool) -> Result<Health> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::model::{Backups, Problem};
 use crate::code::Code;
 use crate::context::ClusterContext;
-use crate::mysql::backup::{BackupEntry, BackupReport, BackupSettings, Restorable};
+use crate::mysql::backup::{BackupEntry, BackupReport, BackupReports, BackupSettings, Restorable};
 use crate::mysql::records::backup_state;
 use crate::sys::clock;
 
@@ -37,8 +37,25 @@ pub(crate) fn failed_verification(reports: &Reports) -> Option<(&BackupEntry, i6
     Some((last, verification.at, verification.error.as_deref()?))
 }
 
+/// Why a backup may exist that these reports do not show.
+fn unknown(context: &ClusterContext, published: &BackupReports) -> Option<String> {
+    if published.unreadable.is_some() || newest(&published.by_node).is_some() {
+        return published.unreadable.clone();
+    }
+    for node in context.nodes() {
+        let Some(report) = published.by_node.get(&node) else {
+            return Some(format!("{node} reports nothing about backups"));
+        };
+        if report.backups.is_none() && report.archive_error.is_some() {
+            return Some(format!("{node} cannot use its backup directory"));
+        }
+    }
+    None
+}
+
 /// None if backups are not set up, or their settings are unreadable, which is a notice.
-pub(crate) fn status(context: &ClusterContext, reports: &Reports) -> Option<Backups> {
+pub(crate) fn status(context: &ClusterContext, published: &BackupReports) -> Option<Backups> {
+    let reports = &published.by_node;
     let settings = backup_state::settings(&context.configuration, &context.resource.id).ok()??;
     let last = newest(reports);
     let usable = || reports.values().filter(|report| report.restorable.is_some());
@@ -50,6 +67,7 @@ pub(crate) fn status(context: &ClusterContext, reports: &Reports) -> Option<Back
     let shipped = reports.values().filter_map(|it| it.shipped_until).max();
     let verified_at = reports.values().filter_map(|it| it.verified_at).max();
     Some(Backups {
+        unknown: unknown(context, published),
         shipped_until: shipped.map(clock::stamp_of),
         shipped_age_seconds: shipped.map(|until| (context.observed_at - until).max(0)),
         directory: settings.directory,
@@ -65,6 +83,9 @@ pub(crate) fn status(context: &ClusterContext, reports: &Reports) -> Option<Back
 
 impl Backups {
     pub(crate) fn describe(&self) -> String {
+        if let Some(reason) = &self.unknown {
+            return format!("Last backup: unknown, because {reason}.");
+        }
         let (Some(age), Some(node), Some(from), Some(until)) = (
             self.age_seconds,
             &self.node,
@@ -95,7 +116,7 @@ fn age_text(seconds: i64) -> String {
 }
 
 /// What is wrong with the test restores, the second copies and the off-site copy.
-fn safeguard_problems(settings: &BackupSettings, reports: &Reports, now: i64) -> Vec<Problem> {
+fn safeguard_problems(reports: &Reports) -> Vec<Problem> {
     let (mut found, next) = (Vec::new(), |command: &str| Some(command.to_owned()));
     for (node, report) in reports {
         for (what, error) in [
@@ -120,6 +141,13 @@ fn safeguard_problems(settings: &BackupSettings, reports: &Reports, now: i64) ->
             format!("the test restore of the backup of {time} failed: {error}. This lasts until a backup passes:");
         found.push(Problem::everywhere(text, next("baton backup now && baton backup test")).coded(Code::BackupFailed));
     }
+    found
+}
+
+/// A test restore or an off-site copy that is late.
+fn overdue_safeguards(settings: &BackupSettings, reports: &Reports, now: i64) -> Vec<Problem> {
+    let mut found = Vec::new();
+    let next = |command: &str| Some(command.to_owned());
     // Release 1.0.0 does neither.
     let current = || reports.values().filter(|it| it.backups.is_some());
     let Some(first) = current().filter_map(|it| Some(it.restorable?.oldest)).min() else {
@@ -139,7 +167,8 @@ fn safeguard_problems(settings: &BackupSettings, reports: &Reports, now: i64) ->
     found
 }
 
-pub(crate) fn notices(context: &ClusterContext, reports: &Reports) -> Vec<Problem> {
+pub(crate) fn notices(context: &ClusterContext, published: &BackupReports) -> Vec<Problem> {
+    let reports = &published.by_node;
     let settings = backup_state::settings(&context.configuration, &context.resource.id);
     if let Err(error) = &settings {
         let text =
@@ -147,10 +176,10 @@ pub(crate) fn notices(context: &ClusterContext, reports: &Reports) -> Vec<Proble
         let next = "baton backup setup DIRECTORY".to_owned();
         return vec![Problem::everywhere(text, Some(next)).coded(Code::BackupFailed)];
     }
-    let (Ok(Some(settings)), Ok(_), Some(status)) = (settings, &context.cluster, status(context, reports)) else {
+    let (Ok(Some(settings)), Ok(_), Some(status)) = (settings, &context.cluster, status(context, published)) else {
         return Vec::new();
     };
-    let mut found = safeguard_problems(&settings, reports, context.observed_at);
+    let mut found = safeguard_problems(reports);
     for (node, report) in reports {
         if let Some(error) = &report.backup_error {
             let text = format!("the last backup failed: {error}. To try again:");
@@ -170,9 +199,14 @@ pub(crate) fn notices(context: &ClusterContext, reports: &Reports) -> Vec<Proble
             found.push(Problem::on(node, text, Some(SHOW_LOG.to_owned())).coded(Code::BackupFailed));
         }
     }
+    // What is overdue follows only from all reports.
+    if published.unreadable.is_some() {
+        return found;
+    }
+    found.extend(overdue_safeguards(&settings, reports, context.observed_at));
     let is_running = reports.values().any(|report| report.percent.is_some());
     let text = match status.age_seconds {
-        None if !is_running => "no online node has a backup that the archived binary logs continue".to_owned(),
+        None if !is_running => "no online node reports a backup that the archived binary logs continue".to_owned(),
         Some(age) if age > OVERDUE_SECONDS => format!("the last backup is {} hours old", age / 3600),
         _ => return found,
     };

@@ -35,7 +35,7 @@ pub(crate) struct Snapshot {
     pub(crate) unix_seconds: i64,
     /// Whether Pacemaker on that node responded.
     pub(crate) has_pacemaker: bool,
-    /// Whether the list of problems is complete: Pacemaker has quorum, and the agents' reports were read.
+    /// Whether the list of problems is complete: Pacemaker has quorum, and the history and the agents' reports were read.
     pub(crate) is_complete: bool,
     pub(crate) status: Summary,
     /// Newest first.
@@ -43,6 +43,9 @@ pub(crate) struct Snapshot {
     /// Newest first. For alerts only.
     #[serde(skip)]
     pub(crate) repairs: Vec<Repair>,
+    /// The nodes whose `baton maintain` reports nothing. For alerts only.
+    #[serde(skip)]
+    pub(crate) without_report: Vec<String>,
     /// The last epoch whose entry in the history is final.
     pub(crate) recorded_epoch: u64,
     /// See [`dual_primary::is_behind_peer`].
@@ -56,7 +59,7 @@ pub(crate) struct Snapshot {
 impl Snapshot {
     /// `uptime` and `unix_seconds` are the time at which the observation began.
     pub(crate) fn new(context: &ClusterContext, overview: &Overview, uptime: Duration, unix_seconds: i64) -> Snapshot {
-        let recorded = stored::history(&context.configuration, &context.resource.id).unwrap_or_default();
+        let recorded = stored::history(&context.configuration, &context.resource.id);
         let has_quorum = context.cluster.as_ref().is_ok_and(|status| status.quorum);
         let summary = summarize(context, overview);
         Snapshot {
@@ -64,12 +67,16 @@ impl Snapshot {
             uptime_millis: u64::try_from(uptime.as_millis()).unwrap_or_default(),
             unix_seconds,
             has_pacemaker: context.cluster.is_ok(),
-            is_complete: has_quorum && overview.unheard.is_none(),
+            is_complete: has_quorum && overview.unheard.is_none() && recorded.is_ok(),
+            without_report: without_report(overview),
             is_behind_peer: dual_primary::is_behind_peer(context, &summary),
             status: redacted(summary, context),
             history: promotions::recent(context),
             repairs: repairs::read(&context.configuration, &context.resource.id),
-            recorded_epoch: recorded.last().map_or(0, |promotion| promotion.epoch),
+            recorded_epoch: recorded
+                .unwrap_or_default()
+                .last()
+                .map_or(0, |promotion| promotion.epoch),
             is_draining: false,
         }
     }
@@ -103,6 +110,11 @@ impl Snapshot {
     pub(crate) fn age(&self, uptime: Duration) -> Duration {
         uptime.saturating_sub(Duration::from_millis(self.uptime_millis))
     }
+}
+
+fn without_report(overview: &Overview) -> Vec<String> {
+    let silent = overview.members.iter().filter(|member| member.report.is_none());
+    silent.map(|member| member.node.clone()).collect()
 }
 
 /// A fence agent's error may repeat its password, and a server's error a row.

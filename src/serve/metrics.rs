@@ -11,7 +11,7 @@ use crate::health::snapshot::Snapshot;
 use crate::mysql::records::history;
 use crate::sys::clock;
 
-/// The kinds that `baton status` reports. Each has a sample, also if it is zero.
+/// The kinds that `baton status` reports. Each has a sample, also if it is zero, unless that is unknown.
 const KINDS: [ProblemKind; 15] = [
     ProblemKind::NodeOffline,
     ProblemKind::ServerDown,
@@ -58,7 +58,9 @@ pub(super) fn render(snapshot: &Snapshot) -> String {
         metrics.node(row);
     }
     metrics.promotions(snapshot);
-    if let Some(backups) = &snapshot.status.backups {
+    if let Some(backups) = &snapshot.status.backups
+        && backups.unknown.is_none()
+    {
         metrics.backups(backups);
     }
     metrics.text
@@ -105,7 +107,13 @@ impl Metrics {
                 at,
             );
         }
-        let counts = KINDS.map(|kind| (name(&kind), status.alarming().filter(|it| it.kind == kind).count()));
+        let mut counts = Vec::new();
+        for kind in KINDS {
+            let count = status.alarming().filter(|it| it.kind == kind).count();
+            if count > 0 || kind != ProblemKind::Backup || !status.has_unknown_backups() {
+                counts.push((name(&kind), count));
+            }
+        }
         self.labelled("problems", "Current problems of the cluster.", "kind", counts);
         let mut codes: BTreeMap<String, usize> = BTreeMap::new();
         for problem in status.problems.iter().chain(&status.notices) {
@@ -181,6 +189,10 @@ impl Metrics {
 
     fn promotions(&mut self, snapshot: &Snapshot) {
         let last = snapshot.history.first();
+        // A zero would look like a reset of the counter.
+        if last.is_none() && snapshot.status.has_unreadable_state() {
+            return;
+        }
         self.single(
             "promotions_total",
             "Promotions of this cluster: its epoch.",

@@ -150,3 +150,12 @@ fn backups_are_in_the_metrics_and_on_the_page() {
     }
     assert!(body("/").contains("Last backup: 2 hours ago, on n2"));
 }
+
+#[test]
+fn unknown_backups_have_no_samples() {
+    let mut snapshot = snapshot("n1", 0, &[]);
+    snapshot.status.backups = serde_json::from_str(r#"{"directory": "/b", "unknown": "of a timeout"}"#).unwrap();
+    let body = |target| respond(&request(target), || Ok(snapshot.clone())).body;
+    assert!(!body("/metrics").contains("backup"));
+    assert!(body("/").contains("Last backup: unknown"));
+}

@@ -6,6 +6,7 @@ use super::finding::{Finding, typed};
 use super::{Seen, certificates, events, settings};
 use crate::cluster::topology::Topology;
 use crate::code::Code;
+use crate::error::Error;
 use crate::mysql::admin::overview::{Condition, Member, Overview};
 use crate::mysql::server::tables::Table;
 
@@ -27,7 +28,13 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
         Finding::critical(Code::DuplicateServerId, text).on(other)
     }));
     found.extend(differing(&versions.collect::<Vec<_>>()));
-    let mut examined = overview.examine();
+    let mut examined = Vec::new();
+    for (node, result) in overview.examine() {
+        match result {
+            Ok(examination) => examined.push(examination),
+            Err(error) => found.push(unchecked("the settings", &error).on(node)),
+        }
+    }
     if seen.context.topology() == Topology::DualPrimary {
         for one in &mut examined {
             // The agent checks that the offsets differ, and runs events on the first node only.
@@ -68,9 +75,37 @@ pub(super) fn check(seen: &Seen<'_>) -> Vec<Finding> {
     }
     let accounts = overview.accounts(own_name).into_iter();
     found.extend(accounts.map(|(code, problem)| Finding::degraded(code, problem).on(place)));
-    found.extend(at_risk(&overview.tables_at_risk(), client, place));
-    found.extend(without_key(&overview.large_tables_without_key(), client, place));
+    found.extend(check_tables(overview, own_name, place));
     found
+}
+
+/// `place` is where they are altered.
+fn check_tables(overview: &Overview, own_name: &str, place: &str) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let mut unsafe_tables = Vec::new();
+    let mut keyless = Vec::new();
+    // A server that does not respond is reported by another check.
+    if overview
+        .member(own_name)
+        .is_some_and(|member| member.silence().is_none())
+    {
+        match overview.memory_tables() {
+            Ok(tables) => unsafe_tables = tables,
+            Err(error) => found.push(unchecked("the storage engines", &error).on(own_name)),
+        }
+        match overview.large_tables_without_key() {
+            Ok(tables) => keyless = tables,
+            Err(error) => found.push(unchecked("the primary keys", &error).on(own_name)),
+        }
+    }
+    unsafe_tables.extend(overview.non_transactional_tables());
+    found.extend(at_risk(&unsafe_tables, overview.client(), place));
+    found.extend(without_key(&keyless, overview.client(), place));
+    found
+}
+
+fn unchecked(what: &str, error: &Error) -> Finding {
+    Finding::degraded(Code::NotChecked, format!("{what} could not be checked: {error}")).next("baton doctor")
 }
 
 fn weakness((node, condition): (&str, Condition)) -> Finding {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::problem::{Problem, ProblemKind};
+use crate::code::Code;
 use crate::health::Health;
 use crate::mysql::admin::overview::{Backlog, WorkKind};
 
@@ -59,6 +60,16 @@ impl Summary {
     pub(crate) fn alarming(&self) -> impl Iterator<Item = &Problem> {
         let notices = self.notices.iter().filter(|notice| notice.kind != ProblemKind::Other);
         self.problems.iter().chain(notices)
+    }
+
+    pub(crate) fn has_unknown_backups(&self) -> bool {
+        self.backups.as_ref().is_some_and(|backups| backups.unknown.is_some())
+    }
+
+    pub(crate) fn has_unreadable_state(&self) -> bool {
+        self.problems
+            .iter()
+            .any(|problem| problem.code == Code::UnreadableState)
     }
 
     pub(crate) fn problems_of<'a>(&'a self, node: &'a str) -> impl Iterator<Item = &'a Problem> {
@@ -272,6 +283,9 @@ pub(crate) struct Candidate {
 pub(crate) struct Backups {
     /// The backup directory on each node.
     pub(crate) directory: PathBuf,
+    /// Why it is unknown which backups exist; null if it is known. The other fields then cover only the reports that were read.
+    #[serde(default)]
+    pub(crate) unknown: Option<String>,
     /// When the last backup ended, in RFC 3339 format (UTC); null if no online node has one that the binary logs continue.
     pub(crate) last_at: Option<String>,
     /// Its age in seconds.

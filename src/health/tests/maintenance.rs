@@ -104,7 +104,7 @@ fn a_backup_that_is_missing_old_or_not_continued_is_a_notice() {
             archived_until: Some(3600 * archived_hour),
             ..BackupReport::default()
         };
-        overview.backups.insert("n2".to_owned(), report);
+        overview.backups.by_node.insert("n2".to_owned(), report);
         context.observed_at = 3600 * hour;
         assert_eq!(notices(&context, &overview), Vec::from_iter(expected), "{hour}");
         let backups = summarize(&context, &overview).backups.unwrap();
@@ -137,8 +137,46 @@ fn a_passed_test_restore_says_nothing_after_a_gap_or_a_failure() {
             }]),
             ..BackupReport::default()
         };
-        overview.backups.insert("n2".to_owned(), report);
+        overview.backups.by_node.insert("n2".to_owned(), report);
         let text = summarize(&context, &overview).backups.unwrap().describe();
         assert!(text.contains(expected), "{text}");
     }
+}
+
+#[test]
+fn backups_that_cannot_be_read_are_unknown_and_raise_no_alert() {
+    let (context, mut overview) = with_option("backup", "{}");
+    let line = |overview: &Overview| summarize(&context, overview).backups.unwrap().describe();
+    overview.backups.unreadable = Some("of a timeout".to_owned());
+    assert_eq!(line(&overview), "Last backup: unknown, because of a timeout.");
+    assert_eq!(notices(&context, &overview), []);
+
+    overview.backups.unreadable = None;
+    overview
+        .backups
+        .by_node
+        .insert("n1".to_owned(), BackupReport::default());
+    assert!(line(&overview).contains("unknown, because n2 reports nothing"));
+    overview
+        .backups
+        .by_node
+        .insert("n2".to_owned(), BackupReport::default());
+    assert_eq!(line(&overview), "Last backup: none.");
+    assert_eq!(notices(&context, &overview), [Code::BackupOverdue]);
+}
+
+#[test]
+fn an_unreadable_report_is_a_notice_without_an_alert() {
+    let (context, mut overview) = cluster(PAIR);
+    overview
+        .unreadable_reports
+        .push(("n2".to_owned(), "format 9".to_owned()));
+    assert_eq!(notices(&context, &overview), []);
+    assert_eq!(summarize(&context, &overview).notices[0].code, Code::UnreadableReport);
+}
+
+#[test]
+fn an_unreadable_history_makes_the_snapshot_incomplete() {
+    let (context, overview) = with_option("history", "[{");
+    assert!(!Snapshot::new(&context, &overview, Duration::ZERO, 0).is_complete);
 }

@@ -18,8 +18,8 @@ use crate::mysql::node::ClusterState;
 use crate::mysql::records::{backup_state, stored, work};
 use crate::mysql::server::observe;
 use crate::mysql::state::{
-    AckerStatus, ActionFailure, Answer, Backlog, Condition, Epoch, Latency, NodeReport, Notices, Request, RunningWork,
-    Seen, Server,
+    AckerStatus, ActionFailure, Answer, Backlog, BackupReports, Condition, Epoch, Latency, NodeReport, Notices,
+    Request, RunningWork, Seen, Server,
 };
 use crate::ocf::env::Context;
 use crate::sys::deadline::Deadline;
@@ -41,6 +41,8 @@ struct Reports {
     latencies: BTreeMap<String, Latency>,
     of_services: BTreeMap<String, NodeReport>,
     work: BTreeMap<String, Vec<RunningWork>>,
+    /// See [`Overview::unreadable_reports`].
+    unreadable: Vec<(String, String)>,
 }
 
 impl Overview {
@@ -77,13 +79,19 @@ impl Overview {
         if resource.topology() == Topology::DualPrimary {
             find_mutual_acknowledgements(&mut members);
         }
-        let mut backups = BTreeMap::new();
-        if unheard.is_none() && backup_state::settings(configuration, &resource.id).is_ok_and(|it| it.is_some()) {
+        let mut backups = BackupReports::default();
+        if unheard.is_some() {
+            backups.unreadable = Some("this node cannot read the nodes' reports".to_owned());
+        } else if backup_state::settings(configuration, &resource.id).is_ok_and(|it| it.is_some()) {
             let tools = Tools::new(context.sbin_dir(), context.deadline);
-            backups = backup_state::reports(&tools, &resource.id).unwrap_or_default();
+            match backup_state::published(&tools, &resource.id) {
+                Ok(published) => backups = published,
+                Err(error) => backups.unreadable = Some(format!("this node cannot read the nodes' reports: {error}")),
+            }
         }
         let overview = Overview {
             backups,
+            unreadable_reports: reports.unreadable,
             lone_boot: LoneBoot::observe(&context, &config, epoch.as_ref()),
             instances: context.instances,
             unreadable: stored::unreadable(configuration, &resource.id),
@@ -124,8 +132,8 @@ fn reports(resource: &Resource, own_name: &str, context: &Context, config: &Conf
     let (((statuses, latencies), (backlogs, of_services)), ((conditions, work), (failures, notices))) = both(
         || {
             both(
-                || both(|| host()?.acker_statuses(), || host()?.latencies()),
-                || both(|| host()?.backlogs(), || host()?.node_reports()),
+                || both(|| host()?.acker_statuses(), || read(host()?, Host::latencies)),
+                || both(|| read(host()?, Host::backlogs), || read(host()?, Host::node_reports)),
             )
         },
         || {
@@ -136,19 +144,43 @@ fn reports(resource: &Resource, own_name: &str, context: &Context, config: &Conf
                         || work::running(&tools, &resource.id, own_name),
                     )
                 },
-                || both(|| host()?.failures(), || host()?.notices()),
+                || both(|| read(host()?, Host::failures), || read(host()?, Host::notices)),
             )
         },
     );
+    let mut unreadable = Vec::new();
     Ok(Reports {
         statuses: statuses?,
         conditions: conditions?,
-        backlogs: backlogs.unwrap_or_default(),
-        failures: failures.unwrap_or_default(),
-        notices: notices.unwrap_or_default(),
-        latencies: latencies.unwrap_or_default(),
-        of_services: of_services?,
         work: work?,
+        backlogs: backlogs?.split(&mut unreadable),
+        failures: failures?.split(&mut unreadable),
+        notices: notices?.split(&mut unreadable),
+        latencies: latencies?.split(&mut unreadable),
+        of_services: of_services?.split(&mut unreadable),
+        unreadable,
+    })
+}
+
+/// One attribute of all nodes.
+struct Attribute<T> {
+    values: BTreeMap<String, T>,
+    unreadable: Vec<(String, String)>,
+}
+
+impl<T> Attribute<T> {
+    fn split(self, unreadable: &mut Vec<(String, String)>) -> BTreeMap<String, T> {
+        unreadable.extend(self.unreadable);
+        self.values
+    }
+}
+
+fn read<'a, T>(host: Host<'a>, query: fn(&Host<'a>) -> Result<BTreeMap<String, T>>) -> Result<Attribute<T>> {
+    let values = query(&host)?;
+    let defects = host.unreadable_attributes().into_iter();
+    Ok(Attribute {
+        values,
+        unreadable: defects.map(|defect| (defect.node, defect.problem)).collect(),
     })
 }
 

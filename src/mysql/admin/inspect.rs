@@ -190,10 +190,12 @@ impl Overview {
         (!names.is_empty()).then_some(text)
     }
 
-    /// Asks every server that answered before.
-    pub(crate) fn examine(&self) -> Vec<Examination> {
+    /// Asks every server that answered before. The results are by node.
+    pub(crate) fn examine(&self) -> Vec<(&str, Result<Examination>)> {
         let answering = self.members.iter().filter(|member| member.silence().is_none());
-        answering.filter_map(|member| self.examined(member).ok()).collect()
+        answering
+            .map(|member| (member.node.as_str(), self.examined(member)))
+            .collect()
     }
 
     fn examined(&self, member: &Member) -> Result<Examination> {
@@ -254,16 +256,17 @@ impl Overview {
     }
 
     /// Their quoted names and estimated numbers of rows.
-    pub(crate) fn large_tables_without_key(&self) -> Vec<(String, u64)> {
-        tables::large_without_key(&self.config).unwrap_or_default()
+    pub(crate) fn large_tables_without_key(&self) -> Result<Vec<(String, u64)>> {
+        tables::large_without_key(&self.config)
     }
 
-    /// Tables that a crash may damage, in the data of this node. The others have the same.
-    pub(crate) fn tables_at_risk(&self) -> Vec<Table> {
-        // A server that does not answer is reported by another check.
-        let mut found = tables::in_memory(&self.config).unwrap_or_default();
-        found.extend(tables::not_crash_safe(&self.config.datadir));
-        found
+    pub(crate) fn memory_tables(&self) -> Result<Vec<Table>> {
+        tables::in_memory(&self.config)
+    }
+
+    /// In the data of this node. The others have the same.
+    pub(crate) fn non_transactional_tables(&self) -> Vec<Table> {
+        tables::not_crash_safe(&self.config.datadir)
     }
 }
 

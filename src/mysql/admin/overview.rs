@@ -1,6 +1,5 @@
 //! A snapshot of the servers and agents of all nodes, and what follows from it. `gather.rs` takes it; nothing here does I/O.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::lone_boot::LoneBoot;
@@ -12,7 +11,7 @@ use crate::mysql::decide::reason::Reason;
 pub(crate) use crate::mysql::decide::takeover::Takeover;
 use crate::mysql::decide::takeover::{Candidate, takeover};
 pub(crate) use crate::mysql::gtid::Position;
-use crate::mysql::state::BackupReport;
+use crate::mysql::state::BackupReports;
 pub(crate) use crate::mysql::state::Series;
 use crate::mysql::state::{AckerStatus, Epoch, Link, Server};
 pub(crate) use crate::mysql::state::{
@@ -28,8 +27,10 @@ pub(crate) struct Overview {
     pub(crate) epoch: Option<Epoch>,
     pub(crate) lone_boot: LoneBoot,
     pub(crate) members: Vec<Member>,
-    /// By node; empty unless backups are set up.
-    pub(crate) backups: BTreeMap<String, BackupReport>,
+    /// Empty unless backups are set up.
+    pub(crate) backups: BackupReports,
+    /// The reports that could not be parsed, each as its node and the defect.
+    pub(crate) unreadable_reports: Vec<(String, String)>,
     /// Why the agents' reports could not be read.
     pub(crate) unheard: Option<Error>,
 }

@@ -63,7 +63,8 @@ pub(crate) fn healthy(resource: &Resource, replicas: &[&str]) -> Overview {
         ..member(node, server())
     }));
     Overview {
-        backups: std::collections::BTreeMap::new(),
+        backups: BackupReports::default(),
+        unreadable_reports: Vec::new(),
         config,
         instances: Some(members.len()),
         unreadable: None,

@@ -20,7 +20,9 @@ pub(crate) mod take;
 mod writer;
 
 pub(crate) use super::gtid::Position;
-pub(crate) use super::state::{BackupEntry, BackupReport, BackupSettings, MirrorRequest, Restorable, Verification};
+pub(crate) use super::state::{
+    BackupEntry, BackupReport, BackupReports, BackupSettings, MirrorRequest, Restorable, Verification,
+};
 
 use std::time::Duration;
 

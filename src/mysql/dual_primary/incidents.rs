@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::status::{FenceResult, Status};
 use crate::cluster::store::key;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::mysql::node::{LocalServer, Store};
 use crate::ocf::Outcome;
 use crate::sys::clock;
@@ -48,6 +48,11 @@ pub(crate) enum Event {
 /// Oldest first. An unreadable list is empty: nothing depends on it.
 pub(crate) fn stored(cib: &Configuration, resource: &str) -> Vec<Incident> {
     cib.stored_list(&key(resource, OPTION)).unwrap_or_default()
+}
+
+/// Why the stored list cannot be read.
+pub(crate) fn unreadable(cib: &Configuration, resource: &str) -> Option<Error> {
+    cib.stored_list::<Incident>(&key(resource, OPTION)).err()
 }
 
 /// The stored incidents and those that Pacemaker knows, oldest first.

@@ -8,7 +8,7 @@ use crate::cluster::store::{encode, key};
 use crate::cluster::{Cluster, Tools};
 use crate::error::Result;
 use crate::format;
-use crate::mysql::state::{BackupReport, BackupSettings};
+use crate::mysql::state::{BackupReport, BackupReports, BackupSettings};
 use crate::sys::deadline::Deadline;
 
 const LIMIT: Duration = Duration::from_secs(20);
@@ -27,11 +27,21 @@ pub(crate) fn store_settings(tools: &Tools, resource: &str, settings: &BackupSet
     cluster(tools, resource, "").store(&name(resource), settings)
 }
 
-/// By node. One that is offline has none.
+/// By node. One that is offline, or whose report is unreadable, has none.
 pub(crate) fn reports(tools: &Tools, resource: &str) -> Result<BTreeMap<String, BackupReport>> {
-    let published = cluster(tools, resource, "").private_of_all(&name(resource))?;
-    let read = |(node, text): (String, String)| Some((node, format::value(text).ok()?));
-    Ok(published.into_iter().filter_map(read).collect())
+    Ok(published(tools, resource)?.by_node)
+}
+
+/// The same for a verdict, which must tell an unreadable report from a missing one.
+pub(crate) fn published(tools: &Tools, resource: &str) -> Result<BackupReports> {
+    let mut reports = BackupReports::default();
+    for (node, text) in cluster(tools, resource, "").private_of_all(&name(resource))? {
+        match format::value(text) {
+            Ok(report) => _ = reports.by_node.insert(node, report),
+            Err(defect) => reports.unreadable = Some(format!("the report of {node} is unreadable ({defect})")),
+        }
+    }
+    Ok(reports)
 }
 
 pub(crate) fn publish(tools: &Tools, resource: &str, node: &str, report: Option<&BackupReport>) -> Result<()> {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::configuration::Configuration;
 use crate::cluster::store::key;
 use crate::cluster::{Cluster, Tools};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
@@ -54,6 +54,14 @@ fn option(resource: &str, node: &str) -> String {
 /// An unreadable list is empty: nothing depends on it.
 fn of_node(cib: &Configuration, resource: &str, node: &str) -> Vec<Repair> {
     cib.stored_list(&option(resource, node)).unwrap_or_default()
+}
+
+/// Why the list of some node cannot be read.
+pub(crate) fn unreadable(cib: &Configuration, resource: &str) -> Option<Error> {
+    let nodes = cib.nodes();
+    nodes
+        .iter()
+        .find_map(|node| cib.stored_list::<Repair>(&option(resource, node)).err())
 }
 
 /// Those of all nodes, newest first.

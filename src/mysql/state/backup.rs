@@ -1,5 +1,6 @@
 //! What the nodes share about backups: plain data. Times are seconds since 1970.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -28,6 +29,14 @@ impl BackupSettings {
     pub(crate) fn verify_hours(&self) -> u16 {
         self.verify_hours.unwrap_or(24)
     }
+}
+
+/// The reports of all nodes.
+#[derive(Debug, Default)]
+pub(crate) struct BackupReports {
+    pub(crate) by_node: BTreeMap<String, BackupReport>,
+    /// Why some or all of them could not be read.
+    pub(crate) unreadable: Option<String>,
 }
 
 /// What each node publishes about its directory.

@@ -27,7 +27,9 @@ use serde::{Deserialize, Serialize};
 use super::gtid::{GtidState, Position};
 use crate::sys::process::Process;
 pub(crate) use backlog::{ApplierWork, Backlog, LongTransaction, Progress};
-pub(crate) use backup::{BackupEntry, BackupReport, BackupSettings, MirrorRequest, Restorable, Verification};
+pub(crate) use backup::{
+    BackupEntry, BackupReport, BackupReports, BackupSettings, MirrorRequest, Restorable, Verification,
+};
 pub(crate) use condition::{ActionFailure, Condition, Cure, FailedAction};
 pub(crate) use epoch::{Epoch, EpochId};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};

@@ -7,7 +7,7 @@ use crate::context::{self, ClusterContext};
 use crate::error::Result;
 use crate::health::Health;
 use crate::health::backups::{self, Reports};
-use crate::mysql::backup::BackupSettings;
+use crate::mysql::backup::{BackupReports, BackupSettings};
 use crate::mysql::records::backup_state;
 use crate::output::{self, Colour, Ticker};
 use crate::sys::deadline::Deadline;
@@ -32,7 +32,11 @@ pub(super) fn run(
         Some(node) => output::say_painted(Colour::Green, &format!("The backup on {node} is complete.")),
         None => output::say_painted(Colour::Red, "No backup was taken."),
     }
-    let health = show::print_problems(context, &reports);
+    let published = BackupReports {
+        by_node: reports.clone(),
+        unreadable: None,
+    };
+    let health = show::print_problems(context, &published);
     if let Some(previous) = fallback.filter(|_| node.is_none() || is_rejected(&reports)) {
         let previous = BackupSettings {
             revision: settings.revision + 1,

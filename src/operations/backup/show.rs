@@ -9,7 +9,7 @@ use crate::error::Result;
 use crate::health::Health;
 use crate::health::backups::{self, Reports};
 use crate::health::model::{Backups, Problem};
-use crate::mysql::backup::{BackupEntry, BackupSettings, archive};
+use crate::mysql::backup::{BackupEntry, BackupReports, BackupSettings, archive};
 use crate::mysql::records::backup_state;
 use crate::output;
 use crate::sys::clock;
@@ -87,7 +87,7 @@ fn list(reports: &Reports) -> Vec<Listed> {
 }
 
 pub(super) fn json(context: &ClusterContext) -> Result<Health> {
-    let reports = backup_state::reports(&context.tools, &context.resource.id)?;
+    let reports = backup_state::published(&context.tools, &context.resource.id)?;
     let summary = backups::status(context, &reports);
     let state = if summary.is_some() && problems(context, &reports).is_empty() {
         Health::Fine
@@ -97,7 +97,7 @@ pub(super) fn json(context: &ClusterContext) -> Result<Health> {
     output::say(&output::to_json(&BackupList {
         state,
         summary,
-        backups: list(&reports),
+        backups: list(&reports.by_node),
     })?);
     Ok(state)
 }
@@ -107,15 +107,19 @@ pub(super) fn text(context: &ClusterContext) -> Result<Health> {
         output::say("Backups are not set up. To begin:\n    baton backup setup /var/backups/baton");
         return Ok(Health::Degraded);
     };
-    let reports = backup_state::reports(&context.tools, &context.resource.id)?;
+    let reports = backup_state::published(&context.tools, &context.resource.id)?;
     output::say_wrapped("", &schedule(&settings));
     print_table(
         ["BACKUP", "NODES", "DATA", "ON DISK", "VERIFICATION"],
-        list(&reports).iter().map(Listed::row),
+        list(&reports.by_node).iter().map(Listed::row),
     );
     let time = |at: Option<i64>| at.map_or("-".to_owned(), |at| clock::local(&clock::stamp_of(at)));
     let row = |node: String| {
-        let report = reports.get(&node).cloned().unwrap_or_default();
+        let Some(report) = reports.by_node.get(&node) else {
+            return [node.as_str(), "unknown", "unknown", "unknown", "unknown"]
+                .map(str::to_owned)
+                .to_vec();
+        };
         let activity = match report.percent {
             Some(percent) => format!("backup: {percent}%"),
             None if report.is_mirroring => "fetching a backup".to_owned(),
@@ -156,9 +160,18 @@ pub(super) fn schedule(settings: &BackupSettings) -> String {
     )
 }
 
-fn problems(context: &ClusterContext, reports: &Reports) -> Vec<Problem> {
+fn problems(context: &ClusterContext, reports: &BackupReports) -> Vec<Problem> {
     let mut problems = backups::notices(context, reports);
-    for node in context.nodes().iter().filter(|node| !reports.contains_key(*node)) {
+    if let Some(reason) = &reports.unreadable {
+        let text = format!("the list may be incomplete, because {reason}. Compare the versions on all nodes:");
+        problems.push(Problem::everywhere(text, Some("baton --version".to_owned())));
+        return problems;
+    }
+    for node in context
+        .nodes()
+        .iter()
+        .filter(|node| !reports.by_node.contains_key(*node))
+    {
         let text = "it reports nothing about backups: it is offline, or its service is not running";
         problems.push(Problem::on(
             node,
@@ -169,7 +182,7 @@ fn problems(context: &ClusterContext, reports: &Reports) -> Vec<Problem> {
     problems
 }
 
-pub(super) fn print_problems(context: &ClusterContext, reports: &Reports) -> Health {
+pub(super) fn print_problems(context: &ClusterContext, reports: &BackupReports) -> Health {
     let problems = problems(context, reports);
     for problem in &problems {
         output::say("");
