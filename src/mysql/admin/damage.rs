@@ -1,19 +1,31 @@
-//! Remembers damage that this node's server has logged, until the table's files or all data are replaced.
+//! Confirms the damage that this node's error log claims, and remembers it until it is gone.
 
-use std::os::unix::fs::FileExt;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
+use std::thread::JoinHandle;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::evidence::{self, Evidence, Finding, QUERY_TIMEOUT, TABLE_FILES};
+use super::suspect::Suspect;
 use crate::cluster::store;
 use crate::error::Result;
 use crate::mysql::agent::host::directory;
-use crate::mysql::server::{datadir, tables};
+use crate::mysql::config::Config;
+use crate::mysql::server::dialect::table::check;
+use crate::mysql::server::dialect::table::checksum::TableName;
+use crate::mysql::server::{connect, datadir};
 use crate::mysql::state::FileDamage;
-use crate::sys::{files, tree};
+use crate::output;
+use crate::sys::deadline::Deadline;
+use crate::sys::files;
 
-/// Where each InnoDB page has the ID of its tablespace.
-const SPACE_ID_OFFSET: u64 = 34;
+/// How many claims wait for their examination. Real damage is logged again at the next access.
+const MAX_CLAIMS: usize = 32;
+const CHECK_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+/// Between two runs of `CHECK TABLE` for one table, however often the log names it.
+const CHECK_INTERVAL: Duration = Duration::from_secs(3600);
 
 #[derive(Serialize, Deserialize)]
 struct Noted {
@@ -21,6 +33,8 @@ struct Noted {
     /// The table's files, as `schema/table`.
     stem: Option<String>,
     identity: String,
+    /// None from earlier releases, which believed the log.
+    proof: Option<(Suspect, Evidence)>,
 }
 
 fn path(resource: &str) -> PathBuf {
@@ -35,47 +49,151 @@ pub(crate) fn forget(resource: &str) -> Result<()> {
     files::remove(&path(resource))
 }
 
-/// The known damage, or else that of a new message in the error log.
-pub(super) fn update(resource: &str, datadir: &Path, message: Option<&str>) -> Result<Option<FileDamage>> {
-    match store::load_file::<Noted>(&path(resource)) {
-        Ok(None) => {}
-        Ok(Some(noted)) if noted.identity == identity(datadir, noted.stem.as_deref())? => {
-            return Ok(Some(noted.damage));
-        }
-        // The message may be from before the replacement.
-        Ok(Some(_)) => return forget(resource).map(|()| None),
-        // The file exists only after damage.
-        Err(error) if error.is_unreadable() => {
-            return Ok(Some(FileDamage {
-                table: None,
-                message: error.to_string(),
-            }));
-        }
-        Err(error) => return Err(error),
-    }
-    let Some(message) = message else { return Ok(None) };
-    let stem = table_stem(datadir, message);
-    let noted = Noted {
-        damage: describe(datadir, message),
-        identity: identity(datadir, stem.as_deref())?,
-        stem,
-    };
-    store::save_file(&path(resource), &noted)?;
-    Ok(Some(noted.damage))
+#[derive(Default)]
+pub(super) struct Examiner {
+    /// Messages from the log, oldest first.
+    claims: VecDeque<String>,
+    /// The tables that wait for `CHECK TABLE`, which never runs on a primary.
+    unchecked: BTreeMap<TableName, Suspect>,
+    running: Option<(Suspect, JoinHandle<Result<bool>>)>,
+    next_checks: BTreeMap<TableName, Deadline>,
 }
 
-pub(super) fn describe(datadir: &Path, message: &str) -> FileDamage {
-    let table = table_stem(datadir, message)
-        .map(|stem| tables::decoded(&stem.split('#').next().unwrap_or_default().replace('/', ".")));
-    FileDamage {
-        table,
-        message: message.to_owned(),
+impl Examiner {
+    pub(super) fn add_claim(&mut self, message: &str) {
+        if !self.claims.iter().any(|known| known == message) {
+            self.claims.push_back(message.to_owned());
+        }
+        if self.claims.len() > MAX_CLAIMS {
+            self.claims.pop_front();
+        }
+    }
+
+    /// The confirmed damage. `lost_redo` is a message from a startup, which needs no confirmation.
+    pub(super) fn update(
+        &mut self,
+        resource: &str,
+        config: &Config,
+        lost_redo: Option<&str>,
+    ) -> Result<Option<FileDamage>> {
+        if let Some(damage) = self.lasting_damage(resource, config)? {
+            self.claims.clear();
+            return Ok(Some(damage));
+        }
+        let proof = match lost_redo {
+            Some(message) => Some((Suspect::of(&config.datadir, message), Evidence::LostRedo)),
+            None => self.examine_claims(config)?,
+        };
+        let Some((suspect, evidence)) = proof else {
+            return Ok(None);
+        };
+        let noted = Noted {
+            damage: suspect.damage(),
+            identity: identity(&config.datadir, suspect.stem.as_deref())?,
+            stem: suspect.stem.clone(),
+            proof: Some((suspect, evidence)),
+        };
+        store::save_file(&path(resource), &noted)?;
+        Ok(Some(noted.damage))
+    }
+
+    fn lasting_damage(&mut self, resource: &str, config: &Config) -> Result<Option<FileDamage>> {
+        let noted = match store::load_file::<Noted>(&path(resource)) {
+            Ok(Some(noted)) => noted,
+            Ok(None) => return Ok(None),
+            Err(error) if error.is_unreadable() => {
+                eprintln!("{resource}: {error}; damage is reported again when the server next logs it");
+                return forget(resource).map(|()| None);
+            }
+            Err(error) => return Err(error),
+        };
+        let is_gone = match &noted.proof {
+            _ if noted.identity != identity(&config.datadir, noted.stem.as_deref())? => true,
+            Some((suspect, Evidence::CheckTable)) => {
+                self.queue_check(suspect);
+                matches!(self.check_tables(config), Some((checked, false)) if checked == *suspect)
+            }
+            Some((suspect, evidence)) => evidence::is_gone(config, suspect, *evidence),
+            // This cannot be confirmed later, because the redo log catches up with the page.
+            None if noted.damage.message.contains("is in the future") => false,
+            None => {
+                self.add_claim(&noted.damage.message);
+                true
+            }
+        };
+        if is_gone {
+            return forget(resource).map(|()| None);
+        }
+        Ok(Some(noted.damage))
+    }
+
+    fn examine_claims(&mut self, config: &Config) -> Result<Option<(Suspect, Evidence)>> {
+        let mut postponed = VecDeque::new();
+        // A server that hangs must not hold up the service for each claim.
+        let deadline = Deadline::after(2 * QUERY_TIMEOUT);
+        while !deadline.expired()
+            && let Some(message) = self.claims.pop_front()
+        {
+            let suspect = Suspect::of(&config.datadir, &message);
+            match evidence::find(config, &suspect)? {
+                Finding::Confirmed(evidence) => return Ok(Some((suspect, evidence))),
+                Finding::NeedsCheck(_) => self.queue_check(&suspect),
+                Finding::NotNow => postponed.push_back(message),
+                Finding::Unconfirmed => {}
+            }
+        }
+        self.claims.append(&mut postponed);
+        Ok(match self.check_tables(config) {
+            Some((suspect, true)) => Some((suspect, Evidence::CheckTable)),
+            Some((_, false)) | None => None,
+        })
+    }
+
+    fn queue_check(&mut self, suspect: &Suspect) {
+        self.next_checks.retain(|_, next| !next.expired());
+        if let Some(table) = &suspect.table
+            && !self.next_checks.contains_key(table)
+            && self.unchecked.insert(table.clone(), suspect.clone()).is_none()
+        {
+            let text =
+                format!("the error log names table {table}; CHECK TABLE verifies it while this node is a replica");
+            eprintln!("{}", output::printable(&text));
+        }
+    }
+
+    /// Runs one `CHECK TABLE` at a time in the background. Returns a finished one, with whether its table is corrupt.
+    fn check_tables(&mut self, config: &Config) -> Option<(Suspect, bool)> {
+        if let Some((suspect, thread)) = self.running.take_if(|(_, thread)| thread.is_finished()) {
+            match thread.join().ok()? {
+                Ok(is_corrupt) => return Some((suspect, is_corrupt)),
+                Err(error) => eprintln!("{}", output::printable(&format!("cannot check a table: {error}"))),
+            }
+        }
+        if self.running.is_some() || self.unchecked.is_empty() {
+            return None;
+        }
+        if !check::is_read_only(&mut connect::local_connection(config, QUERY_TIMEOUT).ok()?).ok()? {
+            return None;
+        }
+        let mut connection = connect::local_connection(config, CHECK_TIMEOUT).ok()?;
+        let (table, suspect) = self.unchecked.pop_first()?;
+        self.next_checks.insert(table.clone(), Deadline::after(CHECK_INTERVAL));
+        self.running = Some((
+            suspect,
+            std::thread::spawn(move || check::is_corrupt(&mut connection, &table)),
+        ));
+        None
+    }
+
+    #[cfg(test)]
+    pub(super) fn is_idle(&self) -> bool {
+        self.claims.is_empty() && self.running.is_none()
     }
 }
 
 fn identity(datadir: &Path, stem: Option<&str>) -> Result<String> {
     let mut identity = datadir::identity(datadir)?;
-    for extension in ["ibd", "MYD", "MAD", "frm"] {
+    for extension in TABLE_FILES {
         if let Some(Ok(metadata)) = stem.map(|stem| datadir.join(format!("{stem}.{extension}")).symlink_metadata()) {
             // An instant ALTER TABLE replaces only the definition, so the data file comes first.
             identity += &datadir::named(extension, &metadata);
@@ -83,62 +201,4 @@ fn identity(datadir: &Path, stem: Option<&str>) -> Result<String> {
         }
     }
     Ok(identity)
-}
-
-/// A message has the path of a table, or only the ID of its tablespace.
-fn table_stem(datadir: &Path, message: &str) -> Option<String> {
-    for word in message.replace("`.`", "/").split([' ', '\'', '`', ',']) {
-        let stem = word.trim_start_matches("./").split('.').next().unwrap_or_default();
-        if stem
-            .split_once('/')
-            .is_some_and(|(schema, _)| !schema.is_empty() && !schema.starts_with('#') && datadir.join(schema).is_dir())
-        {
-            return Some(stem.to_owned());
-        }
-    }
-    let space: u32 = message.rsplit_once("space=")?.1.split(',').next()?.parse().ok()?;
-    let mut files = tree::in_subdirectories(datadir);
-    let file = files
-        .find(|file| space > 0 && file.extension().is_some_and(|it| it == "ibd") && space_id(file) == Some(space))?;
-    Some(
-        file.strip_prefix(datadir)
-            .ok()?
-            .with_extension("")
-            .display()
-            .to_string(),
-    )
-}
-
-fn space_id(file: &Path) -> Option<u32> {
-    let mut id = [0; 4];
-    files::open_regular(file)
-        .ok()?
-        .read_exact_at(&mut id, SPACE_ID_OFFSET)
-        .ok()?;
-    Some(u32::from_be_bytes(id))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_table_is_found_by_its_path_or_its_tablespace() {
-        let datadir = tempfile::tempdir().unwrap();
-        std::fs::create_dir(datadir.path().join("app")).unwrap();
-        std::fs::write(datadir.path().join("app/a@002db.ibd"), [&[0; 37][..], &[7]].concat()).unwrap();
-        for (message, table) in [
-            (
-                "Failed to read page 20 from file './app/t.ibd': I/O error",
-                Some("app.t"),
-            ),
-            ("page number 16 in space 2, space name app/t, which is", Some("app.t")),
-            ("read of page [page id: space=7, page number=20]", Some("app.a-b")),
-            ("Record in index `k` of table `app`.`t` was not found", Some("app.t")),
-            ("File './app/t#P#p1.ibd' is corrupted", Some("app.t")),
-            ("Inconsistent tablespace ID in file .//undo001", None),
-        ] {
-            assert_eq!(describe(datadir.path(), message).table.as_deref(), table);
-        }
-    }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod damage;
 pub(crate) mod drain;
+mod evidence;
 mod gather;
 pub(crate) mod inspect;
 pub(crate) mod log_watch;
@@ -13,5 +14,6 @@ pub(crate) mod parameters;
 pub(crate) mod provision;
 pub(crate) mod repair;
 pub(crate) mod retry;
+mod suspect;
 pub(crate) mod tuning;
 pub(crate) mod warmup;

@@ -1,14 +1,19 @@
 //! Follows the server's error log, which is the only place where it reports most damage to its files.
+//!
+//! The log quotes statements and rows, in deadlock reports and replication errors, with their line breaks. So an application can
+//! write any line, and only what a server logs before it is ready is certain to be its own.
 
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::plugins;
+use crate::output;
 use crate::sys::files;
 
 /// Of a log that grows faster than it is read, only so many of the newest bytes are read.
 const MAX_BACKLOG: u64 = 16 << 20;
+const MAX_SUMMARY_LENGTH: usize = 200;
 
 /// Errors that show damage, each by its start and a later part. The start matters because other errors quote rows and statements.
 const DAMAGE: [(&str, &str); 17] = [
@@ -77,7 +82,6 @@ const HOST_FAULTS: [&str; 7] = [
 pub(crate) enum Event {
     Starting,
     Ready,
-    ShuttingDown,
     /// A failed assertion, or a signal that the server could still report.
     Abort,
     Damage,
@@ -86,23 +90,35 @@ pub(crate) enum Event {
     HostFault,
 }
 
-/// The event in a line, and its message.
+/// The rest of a line that begins with a time and, usually, a thread ID.
+fn after_prefix(line: &str) -> Option<&str> {
+    let is_prefix = |word: &str| {
+        word.starts_with(|c: char| c.is_ascii_digit())
+            && word.chars().all(|c| c.is_ascii_hexdigit() || "-:.+TZx".contains(c))
+    };
+    let mut rest = line.trim_end();
+    let mut has_time = false;
+    while let Some((word, after)) = rest.split_once(' ')
+        && is_prefix(word)
+    {
+        has_time |= word.contains(':');
+        rest = after.trim_start();
+    }
+    has_time.then_some(rest)
+}
+
+/// The event that a line claims, and its message.
 pub(crate) fn parse(line: &str) -> Option<(Event, &str)> {
-    let level = ["[ERROR]", "[Note]", "[System]", "[Warning]"]
-        .into_iter()
-        .filter_map(|it| Some((line.find(it)?, it)))
-        .min();
-    let mut message = level.map_or(line, |(at, _)| &line[at..]).trim();
+    let mut message = after_prefix(line)?;
+    let level = message.split(' ').next().filter(|word| word.starts_with('['));
     while let Some((word, rest)) = message.split_once(' ')
         && (word.starts_with('[') || ["InnoDB:", "mariadbd:", "mysqld:"].iter().any(|it| word.ends_with(it)))
     {
         message = rest;
     }
     let matches = |(start, part): &(&str, &str)| message.starts_with(start) && message.contains(part);
-    let event = match level.map(|(_, level)| level) {
-        Some("[ERROR]") | None if message.contains("d got signal ") || message.contains("Assertion failure") => {
-            Event::Abort
-        }
+    let event = match level {
+        Some("[ERROR]") | None if is_abort(message) => Event::Abort,
         Some("[ERROR]") if HOST_FAULTS.iter().any(|it| message.contains(it)) => Event::HostFault,
         Some("[ERROR]") if LOST_REDO.iter().any(matches) => Event::LostRedo,
         // With a path, this only announces the check of a MyISAM or Aria table after a crash.
@@ -112,24 +128,37 @@ pub(crate) fn parse(line: &str) -> Option<(Event, &str)> {
         Some("[ERROR]") if STARTUP_DAMAGE.iter().any(matches) => Event::StartupDamage,
         Some("[Note]" | "[System]") if message.contains(" as process ") => Event::Starting,
         Some("[Note]" | "[System]") if message.starts_with("ready for connections") => Event::Ready,
-        Some("[Note]" | "[System]")
-            if message.contains("Normal shutdown") || message.starts_with("Received SHUTDOWN") =>
-        {
-            Event::ShuttingDown
-        }
         _ => return None,
     };
     Some((event, message))
 }
 
-/// The last errors since the server's last start, for an exit reason.
-pub(crate) fn last_errors(log: &Path) -> String {
-    let text = files::tail(log, 1 << 17).unwrap_or_default();
+fn is_abort(message: &str) -> bool {
+    let without_zone = message.trim_start_matches("UTC - ");
+    let after_program = without_zone.split_once(' ').map(|(_, rest)| rest);
+    message.starts_with("Assertion failure") || after_program.is_some_and(|rest| rest.starts_with("got signal "))
+}
+
+/// The first sentence of a message, without the values of a row.
+pub(crate) fn summary(message: &str) -> String {
+    let message = message.split(": TUPLE").next().unwrap_or_default();
+    let sentence = message.split(". ").next().unwrap_or_default();
+    let sentence = output::printable(sentence.trim_end_matches(['.', ';', ' ']));
+    sentence.chars().take(MAX_SUMMARY_LENGTH).collect()
+}
+
+/// What the server said about its abort, if this log ends with the report of one.
+pub(crate) fn final_abort(log: &str) -> Option<String> {
+    // Other threads may log a little more.
+    let last = log.lines().rev().filter(|line| after_prefix(line).is_some()).take(3);
+    let (_, message) = last.filter_map(parse).find(|(event, _)| *event == Event::Abort)?;
+    Some(summary(message))
+}
+
+/// The last errors of a startup that began at `since`, for an exit reason.
+pub(crate) fn last_errors(log: &Path, since: Cursor) -> String {
+    let text = since.text_since(log);
     let mut lines = plugins::without_duplicate_loads(&text);
-    let start = lines
-        .iter()
-        .rposition(|line| matches!(parse(line), Some((Event::Starting, _))));
-    lines.drain(..start.unwrap_or_default());
     lines.retain(|line| line.contains("[ERROR]"));
     while lines.len() > 1
         && lines
@@ -145,18 +174,18 @@ pub(crate) fn last_errors(log: &Path) -> String {
     }
 }
 
-/// The last informational message of InnoDB in the current startup or shutdown.
-pub(crate) fn last_innodb_note(log: &Path) -> Option<String> {
-    let text = files::tail(log, 1 << 14).ok()?;
+/// The last informational message of InnoDB in the startup or shutdown that began at `since`.
+pub(crate) fn last_innodb_note(log: &Path, since: Cursor) -> Option<String> {
+    let text = since.text_since(log);
     let is_current = |line: &&str| !matches!(parse(line), Some((Event::Starting | Event::Ready, _)));
-    let lines = text.lines().rev().take_while(is_current);
-    let mut notes = lines.filter(|line| line.contains("[Note]") || line.contains("[System]"));
+    let lines = text.lines().rev().take_while(is_current).filter_map(after_prefix);
+    let mut notes = lines.filter(|line| line.starts_with("[Note]") || line.starts_with("[System]"));
     let (_, note) = notes.find_map(|line| line.split_once("InnoDB: ").or(line.split_once("[InnoDB] ")))?;
     Some(note.chars().take(200).collect())
 }
 
 /// How far the log has been read.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct Cursor {
     inode: u64,
     offset: u64,
@@ -169,6 +198,13 @@ impl Cursor {
             offset: it.len(),
         });
         end.unwrap_or_default()
+    }
+
+    /// The lines after this position; empty if the log cannot be read.
+    pub(crate) fn text_since(mut self, path: &Path) -> String {
+        let mut text = String::new();
+        let _ = self.advance(path, |line| text += line);
+        text
     }
 
     /// Calls `each` for every new line. A rotated log is read from its start.
@@ -227,6 +263,34 @@ mod tests {
                 expected,
                 "{line}"
             );
+        }
+    }
+
+    #[test]
+    fn a_message_follows_a_time_and_its_level_directly() {
+        for (line, expected) in [
+            ("UPDATE job SET result='[ERROR] Failed to read page 3'", None),
+            ("[ERROR] Failed to read page 3", None),
+            ("2026-01-02 03:04:05 job 7: [ERROR] Failed to read page 3", None),
+            ("the child had got signal 9", None),
+            (
+                "2026-01-02 03:04:05 5 [ERROR] Slave SQL: Duplicate entry 'mysqld got signal 6'",
+                None,
+            ),
+            (
+                "260102  3:04:05 [ERROR] /usr/sbin/mariadbd got signal 6 ;",
+                Some(Event::Abort),
+            ),
+            (
+                "2026-01-02 03:04:05 0x7f3a  InnoDB: Assertion failure in file",
+                Some(Event::Abort),
+            ),
+            (
+                "2026-01-02T03:04:05.123456+01:00 8 [ERROR] [MY-011906] [InnoDB] Corrupted page [",
+                Some(Event::Damage),
+            ),
+        ] {
+            assert_eq!(parse(line).map(|(event, _)| event), expected, "{line}");
         }
     }
 

@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 
 use super::dialect::mysql::persisted;
 use super::dialect::{Family, Product};
+use super::error_log::Cursor;
 use super::unit::{self, Unit};
-use super::{connect, daemon, error_log, observe, plugins};
+use super::{connect, daemon, error_log, launches, observe, plugins};
 use crate::error::{During, Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::decide::start::Recovery;
@@ -61,11 +62,11 @@ impl Launched {
         }
     }
 
-    fn failure(&self, config: &Config, status: ExitStatus) -> Error {
-        let words = error_log::last_errors(&config.log);
+    fn failure(&self, config: &Config, status: ExitStatus, since: Cursor) -> Error {
+        let words = error_log::last_errors(&config.log, since);
         let how = if status.signal().is_some() { CRASHED } else { ENDED };
         let reason = match self {
-            // systemd could not set the process up, so the log has only the errors of earlier starts.
+            // systemd could not set the process up, so the log has nothing.
             Launched::InUnit(unit) if status.code().is_some_and(|code| code >= 200) => {
                 return Error::State(format!(
                     "systemd cannot run the server ({status}): systemctl status {}",
@@ -210,8 +211,10 @@ fn persisted_in(datadir: &Path) -> Result<Vec<&'static str>> {
 }
 
 fn start_with(context: &Context, config: &Config, options: Vec<String>) -> Result<Server> {
-    let mut child = log::phase("launch", || Launched::new(context, config, options))?;
-    log::phase("server ready", || wait_ready(context, config, Some(&mut child)))
+    launches::recording(config, |since| {
+        let mut child = log::phase("launch", || Launched::new(context, config, options))?;
+        log::phase("server ready", || wait_ready(context, config, Some(&mut child), since))
+    })
 }
 
 /// Starts the server once without its persisted variables, removes those that would make it writable, and stops it.
@@ -251,12 +254,12 @@ pub(crate) fn forget_source(context: &Context, config: &Config) -> Result<()> {
 
 /// Waits until a server that was found running answers.
 pub(crate) fn await_ready(context: &Context, config: &Config) -> Result<Server> {
-    wait_ready(context, config, None)
+    wait_ready(context, config, None, Cursor::at_end(&config.log))
 }
 
 /// Waits until the server answers. Crash recovery may take as long as the action's timeout allows. `child` is the server if it
 /// was launched here: until it works in its data directory, it cannot be found otherwise.
-fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launched>) -> Result<Server> {
+fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launched>, since: Cursor) -> Result<Server> {
     let deadline = context.deadline;
     // Each check reads /proc, which takes CPU from a slow startup. So the pauses grow with the wait.
     let began = Instant::now();
@@ -271,7 +274,7 @@ fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launche
             if let Some(child) = child.as_deref_mut()
                 && let Some(status) = child.exit_status(deadline)?
             {
-                return Err(child.failure(config, status));
+                return Err(child.failure(config, status, since));
             }
             match observe::local(config, config.hang_timeout.min(deadline.remaining()))? {
                 Seen::Running(_, Answer::Server(server)) => Ok(Some(*server)),
@@ -283,7 +286,7 @@ fn wait_ready(context: &Context, config: &Config, mut child: Option<&mut Launche
                 Seen::Absent if child.is_some() => Ok(None),
                 Seen::Absent => Err(Error::State(format!(
                     "the server that was already running has exited; {}",
-                    error_log::last_errors(&config.log)
+                    error_log::last_errors(&config.log, since)
                 ))),
             }
         },

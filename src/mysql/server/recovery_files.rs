@@ -1,13 +1,27 @@
 //! Checks that a crashed MySQL server still has its redo and undo logs. It would silently create new ones, and so lose committed
 //! rows and keep uncommitted ones. MariaDB refuses to start instead.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::{daemon, log_files};
 use crate::mysql::config::Config;
+use crate::mysql::config::configured::Configured;
 
 /// A clean shutdown deletes the temporary tablespace.
 const CRASH_SIGN: &str = "ibtmp1";
+
+/// Whether the last server on this data directory ended without a shutdown, also by a power cut. No server may be running.
+pub(crate) fn has_crashed(config: &Config) -> bool {
+    // The launch reports what is wrong with the option files.
+    let options = daemon::options(config).unwrap_or_else(|_| Configured::parse(""));
+    crash_sign(&config.datadir, &options).exists()
+}
+
+fn crash_sign(datadir: &Path, options: &Configured) -> PathBuf {
+    let files = options.value("innodb_temp_data_file_path").unwrap_or(CRASH_SIGN);
+    let directory = datadir.join(options.value("innodb_data_home_dir").unwrap_or_default());
+    directory.join(files.split(':').next().unwrap_or_default())
+}
 
 /// What is missing, for people.
 pub(crate) fn missing(config: &Config) -> Option<String> {
@@ -18,7 +32,7 @@ pub(crate) fn missing(config: &Config) -> Option<String> {
     let options = daemon::options(config).ok()?;
     let directory = |option| datadir.join(options.value(option).unwrap_or_default());
     let is_forced = options.value("innodb_force_recovery").is_some_and(|level| level != "0");
-    if is_forced || !directory("innodb_data_home_dir").join(CRASH_SIGN).exists() {
+    if is_forced || !crash_sign(datadir, &options).exists() {
         return None;
     }
     let has_data = |path: &Path| path.metadata().is_ok_and(|it| it.len() > 0);

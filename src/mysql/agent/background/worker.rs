@@ -36,6 +36,8 @@ struct Worker {
     /// The timeout of the operation, which limits the time without progress.
     stall_timeout: Duration,
     has_killed_server: AtomicBool,
+    /// Where the error log ended when this process began.
+    log_start: error_log::Cursor,
 }
 
 /// Runs in the environment of the action that started it.
@@ -55,10 +57,12 @@ impl Worker {
     fn new(env: Env, order: &str) -> Result<Worker> {
         nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
         let mut context = Context::new(env, PARAMS)?;
+        let config = Config::from(&context)?;
         Ok(Worker {
             stall_timeout: std::mem::replace(&mut context.deadline, Deadline::after(NO_DEADLINE)).remaining(),
             order: format::value(order).map_err(|defect| Error::State(format!("invalid argument: {defect}")))?,
-            config: Config::from(&context)?,
+            log_start: error_log::Cursor::at_end(&config.log),
+            config,
             context,
             has_killed_server: AtomicBool::new(false),
         })
@@ -172,7 +176,7 @@ impl Worker {
             usage.disk_bytes.max(usage.file_bytes),
         );
         condition.reason += &format!(" ({seconds} s so far; it has read and written {})", output::size(bytes));
-        if let Some(note) = error_log::last_innodb_note(&self.config.log) {
+        if let Some(note) = error_log::last_innodb_note(&self.config.log, self.log_start) {
             condition.reason += &format!(". InnoDB's last message: {}", output::printable(&note));
         }
         condition

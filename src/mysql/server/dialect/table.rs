@@ -3,6 +3,7 @@
 //!
 //! Invariant: no I/O but these statements.
 
+pub(crate) mod check;
 pub(crate) mod checksum;
 pub(crate) mod rows;
 

@@ -1,0 +1,149 @@
+//! Looks for evidence of the damage that a line in the error log claims, in ways that cannot disturb the server.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::suspect::{Suspect, number_after};
+use crate::error::{Error, Result};
+use crate::mysql::config::Config;
+use crate::mysql::server::dialect::table::check;
+use crate::mysql::server::dialect::table::checksum::TableName;
+use crate::mysql::server::launches::Launches;
+use crate::mysql::server::pages::{self, Page};
+use crate::mysql::server::{connect, daemon};
+use crate::mysql::state::{Liveness, ThreadError};
+
+pub(super) const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long after a message the server's abort is taken for its consequence.
+const ABORT_WINDOW: Duration = Duration::from_secs(60);
+/// The first page of a table with rows.
+const ROOT_PAGE: u32 = 3;
+pub(super) const TABLE_FILES: [&str; 6] = ["ibd", "MYD", "MAD", "frm", "MYI", "MAI"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Evidence {
+    /// A page fails its checksum or cannot be read, or the file is truncated.
+    File,
+    /// The server cannot open the table.
+    OpenFails,
+    CheckTable,
+    /// The server has aborted at a page that only it can verify.
+    Abort,
+    /// A page is newer than the redo log.
+    LostRedo,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Finding {
+    Confirmed(Evidence),
+    Unconfirmed,
+    /// Only `CHECK TABLE` can tell.
+    NeedsCheck(TableName),
+    /// The server is starting, stopped or busy.
+    NotNow,
+}
+
+pub(super) fn find(config: &Config, suspect: &Suspect) -> Result<Finding> {
+    if is_recovering(config)? {
+        return Ok(Finding::NotNow);
+    }
+    let page = read_page(suspect).unwrap_or(Page::Opaque);
+    match page {
+        Page::Damaged => return Ok(Finding::Confirmed(Evidence::File)),
+        Page::Intact { lsn } if is_in_future(suspect, lsn) => return Ok(Finding::Confirmed(Evidence::LostRedo)),
+        Page::Opaque if suspect.file.is_some() && suspect.page.is_some() && has_just_aborted(config)? => {
+            return Ok(Finding::Confirmed(Evidence::Abort));
+        }
+        Page::Intact { .. } | Page::Opaque => {}
+    }
+    Ok(match open_table(config, suspect) {
+        Finding::NeedsCheck(_) if suspect.page.is_some() && page != Page::Opaque && !is_about_contents(suspect) => {
+            Finding::Unconfirmed
+        }
+        finding => finding,
+    })
+}
+
+/// Whether the check that found the damage no longer does.
+pub(super) fn is_gone(config: &Config, suspect: &Suspect, evidence: Evidence) -> bool {
+    match evidence {
+        Evidence::File => read_page(suspect).is_some_and(|page| page != Page::Damaged),
+        Evidence::OpenFails => matches!(
+            open_table(config, suspect),
+            Finding::Unconfirmed | Finding::NeedsCheck(_)
+        ),
+        Evidence::CheckTable | Evidence::Abort | Evidence::LostRedo => false,
+    }
+}
+
+/// Crash recovery may be about to repair a torn page.
+fn is_recovering(config: &Config) -> Result<bool> {
+    Ok(matches!(daemon::find(&config.datadir)?, Liveness::Running(server) if !server.listens_on(&config.socket)))
+}
+
+fn read_page(suspect: &Suspect) -> Option<Page> {
+    pages::check(suspect.file.as_ref()?, suspect.page.unwrap_or(0)).ok()
+}
+
+/// Such a page has a valid checksum.
+fn is_about_contents(suspect: &Suspect) -> bool {
+    suspect.message.starts_with("Corrupted page ")
+}
+
+fn is_in_future(suspect: &Suspect, lsn: u64) -> bool {
+    let claim = suspect.message.split_once(" is in the future");
+    claim.and_then(|(claim, _)| number_after(claim, &["log sequence number "])) == Some(lsn)
+}
+
+fn has_just_aborted(config: &Config) -> Result<bool> {
+    let launches = Launches::load(&config.datadir)?;
+    let last = launches.recent_crashes().last();
+    Ok(last.is_some_and(|crash| crash.message.is_some() && crash.age() < ABORT_WINDOW))
+}
+
+fn open_table(config: &Config, suspect: &Suspect) -> Finding {
+    let Ok(mut connection) = connect::local_connection(config, 2 * QUERY_TIMEOUT) else {
+        return Finding::NotNow;
+    };
+    let Some(table) = &suspect.table else {
+        return Finding::Unconfirmed;
+    };
+    match check::open(&mut connection, table, QUERY_TIMEOUT) {
+        Ok(Some(engine)) if engine == "InnoDB" => Finding::NeedsCheck(table.clone()),
+        Ok(_) => Finding::Unconfirmed,
+        Err(Error::Sql { code, message, .. }) => {
+            let error = ThreadError {
+                code: code.into(),
+                text: message,
+            };
+            if !error.is_damaged_table() {
+                Finding::NotNow
+            } else if may_be_inaccessible(&config.datadir, suspect) {
+                Finding::Unconfirmed
+            } else {
+                Finding::Confirmed(Evidence::OpenFails)
+            }
+        }
+        Err(_) => Finding::NotNow,
+    }
+}
+
+/// A server without the permission or the key for a file fails with the same errors, and new data would not help it.
+fn may_be_inaccessible(datadir: &Path, suspect: &Suspect) -> bool {
+    let (Some(stem), Ok(directory)) = (&suspect.stem, datadir.metadata()) else {
+        return false;
+    };
+    for extension in TABLE_FILES {
+        if let Ok(file) = datadir.join(format!("{stem}.{extension}")).metadata()
+            && (file.uid() != directory.uid() || file.mode() & 0o600 != 0o600)
+        {
+            return true;
+        }
+    }
+    let root = suspect.file.as_ref().map(|file| pages::check(file, ROOT_PAGE));
+    matches!(root, Some(Ok(Page::Opaque))) && suspect.file.as_deref().and_then(pages::space_id) != Some(0)
+}
