@@ -69,6 +69,7 @@ pub(crate) enum Code {
     SelfHealingWaits,
     DataDiffers,
     NotCompared,
+    CrashNotCompared,
     // Two primaries.
     Conflict,
     SchemaConflict,

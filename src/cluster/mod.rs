@@ -137,6 +137,12 @@ impl Cluster {
         self.tool("crm_attribute", &arguments).output(self.limit()).map(drop)
     }
 
+    /// Succeeds also if it is not set.
+    pub(crate) fn delete_property(&self, name: &str) -> Result<()> {
+        let arguments = ["-t", "crm_config", "-s", PROPERTY_SET, "-n", name, "-D"];
+        self.tool("crm_attribute", &arguments).output(self.limit()).map(drop)
+    }
+
     /// Lets Pacemaker try again to start a resource on this node.
     pub(crate) fn clear_failures(&self, resource: &str) -> Result<()> {
         let tool = self.tool(

@@ -6,6 +6,7 @@ use super::model::Problem;
 use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::context::ClusterContext;
+use crate::mysql::heals_itself;
 use crate::mysql::records::comparisons::{Record, Scope};
 use crate::sys::clock;
 
@@ -14,11 +15,14 @@ const NAMED: usize = 5;
 
 pub(super) fn record(context: &ClusterContext) -> Record {
     let mut record = Record::read(&context.configuration, &context.resource.id);
-    if record.differences.is_empty() {
+    if record.differences.is_empty() && record.crashes.is_empty() {
         return record;
     }
     // A node may have been removed since.
     let members = context.nodes();
+    record
+        .crashes
+        .retain(|node, _| members.contains(node) && members.len() > 1);
     for difference in &mut record.differences {
         difference.nodes.retain(|node| members.contains(node));
     }
@@ -44,6 +48,9 @@ pub(crate) fn differences(context: &ClusterContext, record: &Record) -> Option<P
         text += "This was found after a schema change, which has probably crossed writes on the other node. ";
     }
     let nodes: BTreeSet<&String> = record.differences.iter().flat_map(|it| &it.nodes).collect();
+    for node in record.crashes.keys().filter(|node| !record.awaits_comparison(node)) {
+        text += &format!("The crash of {node} can explain that for non-transactional tables. ");
+    }
     let mut commands = vec!["baton verify    # names differing rows, and clears this once they are equal".to_owned()];
     if context.topology() == Topology::DualPrimary {
         text += "Correct the rows on the node that has the wrong ones, after SET sql_log_bin=0. If there are too many, rebuild \
@@ -60,6 +67,31 @@ pub(crate) fn differences(context: &ClusterContext, record: &Record) -> Option<P
         text += &format!("{} was the primary at that time. Compare them again:", first.reference);
     }
     Some(Problem::everywhere(text, Some(commands.join("\n"))).coded(Code::DataDiffers))
+}
+
+/// The nodes that await the comparison after their crash.
+pub(super) fn crashes(context: &ClusterContext, record: &Record) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for node in record.crashes.keys().filter(|node| record.awaits_comparison(node)) {
+        let advice = if heals_itself(&context.resource) {
+            "Self-healing compares them once replication works. To compare all tables now:"
+        } else {
+            "Compare them:"
+        };
+        let text =
+            format!("its server has crashed, so its non-transactional tables, such as MyISAM, may differ. {advice}");
+        found.push(Problem::on(node, text, Some("baton verify".to_owned())).coded(Code::CrashNotCompared));
+    }
+    found
+}
+
+/// Why a failover between these nodes may change rows, although it loses no commit.
+pub(super) fn doubt<'a>(context: &ClusterContext, mut nodes: impl Iterator<Item = &'a str>) -> Option<String> {
+    let record = record(context);
+    let node = nodes.find(|node| record.crashes.contains_key(*node))?;
+    Some(format!(
+        "{node} has crashed, and its non-transactional tables are not known to be equal to the other nodes'"
+    ))
 }
 
 pub(super) fn skipped(record: &Record) -> Option<Problem> {

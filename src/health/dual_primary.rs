@@ -80,11 +80,16 @@ fn predict(context: &ClusterContext, overview: &Overview, service: Service, writ
             format!("{} does not replicate everything from its peer", member.node),
         ),
         (None, [_, others @ ..], None) => {
-            return Prediction {
-                outcome: Outcome::Lossless,
-                successors: others.iter().map(|member| member.node.clone()).collect(),
-                reason: None,
-            };
+            match comparison::doubt(context, writable.iter().map(|member| member.node.as_str())) {
+                Some(reason) => (Outcome::Unknown, reason),
+                None => {
+                    return Prediction {
+                        outcome: Outcome::Lossless,
+                        successors: others.iter().map(|member| member.node.clone()).collect(),
+                        reason: None,
+                    };
+                }
+            }
         }
     };
     Prediction {

@@ -2,7 +2,7 @@
 
 use super::model::{Candidate, Outcome, Prediction, Service};
 use super::service::is_up;
-use super::{fence_paths, hooks};
+use super::{comparison, fence_paths, hooks};
 use crate::cluster::configuration::Resource;
 use crate::cluster::preference::Preference;
 use crate::code::Code;
@@ -191,6 +191,10 @@ pub(super) fn predict(
         return without_successor(Outcome::Unknown, reason);
     }
     let is_proven = eligible.iter().all(|candidate| candidate.is_proven);
+    let involved = eligible.iter().map(|candidate| candidate.node.as_str()).chain(primary);
+    if let Some(reason) = comparison::doubt(context, involved).filter(|_| is_proven && service.is_writable()) {
+        return without_successor(Outcome::Unknown, reason);
+    }
     Prediction {
         outcome: if is_proven { Outcome::Lossless } else { Outcome::MayLose },
         successors: eligible.iter().map(|candidate| candidate.node.clone()).collect(),

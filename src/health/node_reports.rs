@@ -4,6 +4,7 @@ use super::model::Problem;
 use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{CRASH_WINDOW_MINUTES, FileDamage, Member, Overview, REPEATED_CRASHES};
+use crate::mysql::records::comparisons::Record;
 
 pub(super) fn causes(context: &ClusterContext, overview: &Overview) -> Vec<Problem> {
     let mut found = Vec::new();
@@ -62,11 +63,12 @@ pub(super) fn crashes(member: &Member) -> Option<Problem> {
 }
 
 /// A report may be some seconds older than the `known` problems.
-pub(super) fn waits(overview: &Overview, known: &[Problem]) -> Vec<Problem> {
+pub(super) fn waits(overview: &Overview, known: &[Problem], compared: &Record) -> Vec<Problem> {
     let mut found = Vec::new();
     for member in &overview.members {
         if let Some(why) = member.report.as_ref().and_then(|it| it.waiting.as_ref())
-            && known.iter().any(|it| it.node.as_ref() == Some(&member.node))
+            && (known.iter().any(|it| it.node.as_ref() == Some(&member.node))
+                || compared.crashes.contains_key(&member.node))
         {
             found.push(
                 Problem::on(&member.node, format!("self-healing is waiting: {why}"), None)

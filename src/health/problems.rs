@@ -13,6 +13,7 @@ use crate::mysql::records::stored;
 /// Everything that is wrong, the most important first.
 pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Service, Option<&str>)) -> Vec<Problem> {
     let mut found = Vec::new();
+    let compared = comparison::record(context);
     match &context.cluster {
         // The headline names the missing quorum. Maintenance mode also keeps a survivor from continuing alone.
         Ok(status) if !status.quorum => found.extend(maintenance(status)),
@@ -30,7 +31,8 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
                 Topology::Standalone | Topology::SinglePrimary => server_problems::all(context, status, overview, now),
             });
             found.extend(status.nodes.iter().filter_map(|node| idle(context, overview, node)));
-            found.extend(node_reports::waits(overview, &found));
+            found.extend(comparison::crashes(context, &compared));
+            found.extend(node_reports::waits(overview, &found, &compared));
             found.extend(super::fence_paths::problems(context));
             found.extend(other_resources(context, status));
         }
@@ -49,7 +51,7 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, now: (Serv
         let text = format!("cannot read the agents' reports: {error}");
         found.push(Problem::on(&context.own_name, text, None).coded(Code::PacemakerBusy));
     }
-    found.extend(comparison::differences(context, &comparison::record(context)));
+    found.extend(comparison::differences(context, &compared));
     found.extend(leftover_constraints(context));
     found.extend(accepted_loss(context, overview));
     found

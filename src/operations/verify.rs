@@ -77,7 +77,8 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
     let began = Instant::now();
     let mut comparison = Comparison::open(&context.resource, &context.own_name, &nodes)?;
     let mut tables = comparison.tables()?;
-    tables.extend(Record::read(&context.configuration, &context.resource.id).tables());
+    let before = Record::read(&context.configuration, &context.resource.id);
+    tables.extend(before.tables());
     let tables = select(tables, &options.names)?;
     if !options.json {
         let noun = if tables.len() == 1 { "table" } else { "tables" };
@@ -101,7 +102,12 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
 
     let is_complete = options.names.is_empty() && skipped_nodes.is_empty();
     let scope = if is_complete { Scope::Complete } else { Scope::Partial };
-    let record = comparisons::store(&context.tools, &context.resource.id, &nodes, &verdicts, scope)?;
+    let id = &context.resource.id;
+    let mut record = comparisons::store(&context.tools, id, &nodes, &verdicts, scope)?;
+    if !before.crashes.is_empty() {
+        let tables = comparison.non_transactional_tables()?;
+        record = comparisons::settle_crashes(&context.tools, id, &before, &nodes, &tables, &verdicts)?;
+    }
     let is_fine = findings.is_empty() && skipped_nodes.is_empty();
     let report = Report {
         state: if is_fine { Health::Fine } else { Health::Degraded },

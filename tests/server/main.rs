@@ -14,6 +14,7 @@ mod accounts;
 mod clone;
 mod closing;
 mod cost;
+mod crashes;
 mod faults;
 mod hooks;
 mod mount;

@@ -180,3 +180,20 @@ fn an_unreadable_history_makes_the_snapshot_incomplete() {
     let (context, overview) = with_option("history", "[{");
     assert!(!Snapshot::new(&context, &overview, Duration::ZERO, 0).is_complete);
 }
+
+#[test]
+fn no_failover_is_called_lossless_until_a_crashed_node_is_compared() {
+    for node in PAIR {
+        let (context, overview) = with_option(&format!("crashed-{node}"), "2026-01-02T03:04:05Z");
+        let summary = summarize(&context, &overview);
+        assert_eq!(
+            (summary.state, summary.failover.outcome),
+            (Health::Degraded, Outcome::Unknown)
+        );
+        let problem = summary.problems_of(node).next().unwrap();
+        assert_eq!(
+            (problem.code, problem.next.as_deref()),
+            (Code::CrashNotCompared, Some("baton verify"))
+        );
+    }
+}

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::crashes;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::store::key;
+use crate::cluster::store::{encode, key};
 use crate::cluster::{Cluster, Tools};
 use crate::error::Result;
 use crate::mysql::verify::{TableName, Verdict};
@@ -30,6 +31,9 @@ pub(crate) struct Record {
     /// Why the stored record cannot be read.
     #[serde(skip)]
     pub(crate) defect: Option<String>,
+    /// See [`crashes`]. A node stays here until its non-transactional tables are found equal, or it is rebuilt.
+    #[serde(skip)]
+    pub(crate) crashes: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +43,9 @@ pub(crate) struct Difference {
     pub(crate) reference: String,
     pub(crate) nodes: BTreeSet<String>,
     pub(crate) scope: Scope,
+    /// A crash can cause it. Noted only while a node awaits its comparison.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_non_transactional: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,23 +69,37 @@ pub(crate) enum Scope {
 impl Record {
     /// If the record is unreadable, any table may differ.
     pub(crate) fn read(cib: &Configuration, resource: &str) -> Record {
-        match cib.stored(&key(resource, OPTION)) {
+        let record = match cib.stored(&key(resource, OPTION)) {
             Ok(record) => record.unwrap_or_default(),
             Err(error) => Record {
                 has_more: true,
                 defect: Some(error.to_string()),
                 ..Record::default()
             },
+        };
+        Record {
+            crashes: crashes::read(cib, resource),
+            ..record
         }
     }
 
-    /// Whether this node may be on either side of a difference.
+    /// Whether this node may be on either side of a difference, or has crashed and is not compared yet.
     pub(crate) fn may_differ(&self, node: &str) -> bool {
-        self.has_more
-            || self
-                .differences
-                .iter()
-                .any(|it| it.reference == node || it.nodes.contains(node))
+        self.has_more || self.crashes.contains_key(node) || self.differences_of(node).next().is_some()
+    }
+
+    /// Those that have this node on either side.
+    pub(crate) fn differences_of(&self, node: &str) -> impl Iterator<Item = &Difference> {
+        let all = self.differences.iter();
+        all.filter(move |difference| difference.reference == node || difference.nodes.contains(node))
+    }
+
+    /// Whether this node has crashed, and no difference in a non-transactional table is known yet.
+    pub(crate) fn awaits_comparison(&self, node: &str) -> bool {
+        self.crashes.contains_key(node)
+            && !self
+                .differences_of(node)
+                .any(|difference| difference.is_non_transactional)
     }
 
     /// Adds the verdicts of a comparison of these nodes with the first of them.
@@ -111,6 +132,7 @@ impl Record {
                         reference,
                         nodes,
                         scope,
+                        is_non_transactional: false,
                     });
                 }
             }
@@ -118,6 +140,38 @@ impl Record {
         self.has_more |= self.differences.len() > KEPT;
         self.differences.truncate(KEPT);
         self.skipped.truncate(KEPT);
+    }
+
+    /// Forgets the crashes of those `nodes` whose non-transactional `tables` are equal to the first node's. The first node's own crash
+    /// ends if any other node is equal to it. `earlier` are the crashes from before the comparison.
+    fn settle_crashes(
+        &mut self,
+        earlier: &BTreeMap<String, String>,
+        nodes: &[String],
+        tables: &BTreeSet<TableName>,
+        verdicts: &BTreeMap<TableName, Verdict>,
+    ) {
+        let Some((reference, others)) = nodes.split_first() else {
+            return;
+        };
+        for difference in &mut self.differences {
+            difference.is_non_transactional |= tables.contains(&difference.table);
+        }
+        let mut equal: Vec<&String> = others.iter().collect();
+        for table in tables {
+            match verdicts.get(table) {
+                Some(Verdict::Equal) => {}
+                Some(Verdict::DefinitionDiffers { nodes } | Verdict::RowsDiffer { nodes, .. }) => {
+                    equal.retain(|node| !nodes.contains(*node));
+                }
+                Some(Verdict::NotCompared(_)) | None => return,
+            }
+        }
+        if !equal.is_empty() {
+            equal.push(reference);
+        }
+        self.crashes
+            .retain(|node, time| !equal.contains(&node) || earlier.get(node) != Some(time));
     }
 
     /// One of the `members` now has a copy of the donor's data, with its differences.
@@ -137,6 +191,10 @@ impl Record {
             }
         }
         self.differences.retain(|difference| !difference.nodes.is_empty());
+        self.crashes.remove(node);
+        if members.len() <= 2 {
+            self.crashes.remove(donor);
+        }
     }
 
     /// The tables that it names, which may have been dropped since.
@@ -157,6 +215,20 @@ pub(crate) fn store(
     change(tools, resource, |record| record.update(nodes, verdicts, scope))
 }
 
+/// After [`store`]. `before` is the record from before the comparison. See [`Record::settle_crashes`].
+pub(crate) fn settle_crashes(
+    tools: &Tools,
+    resource: &str,
+    before: &Record,
+    nodes: &[String],
+    tables: &BTreeSet<TableName>,
+    verdicts: &BTreeMap<TableName, Verdict>,
+) -> Result<Record> {
+    change(tools, resource, |record| {
+        record.settle_crashes(&before.crashes, nodes, tables, verdicts)
+    })
+}
+
 /// After a rebuild.
 pub(crate) fn note_copy(tools: &Tools, resource: &str, node: &str, donor: &str, members: &[String]) -> Result<()> {
     change(tools, resource, |record| record.note_copy(node, donor, members)).map(drop)
@@ -167,8 +239,14 @@ fn change(tools: &Tools, resource: &str, edit: impl FnOnce(&mut Record)) -> Resu
     let before = Record::read(&cluster.configuration()?, resource);
     let mut record = before.clone();
     edit(&mut record);
-    if record != before {
+    if encode(&record)? != encode(&before)? || record.defect != before.defect {
         cluster.store(&key(resource, OPTION), &record)?;
+    }
+    for node in before.crashes.keys().chain(record.crashes.keys()) {
+        let time = record.crashes.get(node);
+        if time != before.crashes.get(node) {
+            crashes::set(&cluster, resource, node, time.map(String::as_str))?;
+        }
     }
     Ok(record)
 }
@@ -185,6 +263,38 @@ mod tests {
         };
         let verdicts = (0..tables).map(|number| (table(number), verdict.clone()));
         record.update(&nodes, &verdicts.collect(), scope);
+    }
+
+    #[test]
+    fn a_crash_ends_when_all_non_transactional_tables_are_equal() {
+        let table = TableName {
+            schema: "shop".to_owned(),
+            name: "0".to_owned(),
+        };
+        let nodes = ["n1", "n2"].map(str::to_owned);
+        let differs = Verdict::DefinitionDiffers {
+            nodes: BTreeSet::from(["n2".to_owned()]),
+        };
+        let crashes = |time: &str| BTreeMap::from(["n1", "n2", "n3"].map(|node| (node.to_owned(), time.to_owned())));
+        for (verdict, earlier, left, is_awaited) in [
+            (Verdict::Equal, "now", 1, false),
+            (Verdict::Equal, "another crash", 3, true),
+            (Verdict::NotCompared(String::new()), "now", 3, true),
+            (differs, "now", 3, false),
+        ] {
+            let mut record = Record {
+                crashes: crashes("now"),
+                ..Record::default()
+            };
+            let verdicts = BTreeMap::from([(table.clone(), verdict)]);
+            record.update(&nodes, &verdicts, Scope::Partial);
+            record.settle_crashes(&crashes(earlier), &nodes, &BTreeSet::from([table.clone()]), &verdicts);
+            assert_eq!(
+                (record.crashes.len(), record.awaits_comparison("n2")),
+                (left, is_awaited)
+            );
+            assert_eq!(record.may_differ("n2"), left == 3);
+        }
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 pub(crate) mod backup_state;
 pub(crate) mod comparisons;
+pub(crate) mod crashes;
 pub(crate) mod history;
 mod phases;
 pub(crate) mod repairs;

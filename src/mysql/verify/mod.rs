@@ -82,6 +82,23 @@ impl Comparison {
         Ok(self.servers.ask(checksum::tables)?.into_iter().flatten().collect())
     }
 
+    /// Those that a crash can leave different from the binary log.
+    pub(crate) fn non_transactional_tables(&mut self) -> Result<BTreeSet<TableName>> {
+        Ok(self
+            .servers
+            .ask(checksum::non_transactional_tables)?
+            .into_iter()
+            .flatten()
+            .collect())
+    }
+
+    /// From now on, a table with a query that takes longer is not compared.
+    pub(crate) fn limit_queries(&mut self, limit: Duration) -> Result<()> {
+        self.servers
+            .ask(|connection| checksum::prepare_session(connection, limit))
+            .map(drop)
+    }
+
     /// # Errors
     /// When a server is lost, or replication stops.
     pub(crate) fn compare(&mut self, name: &TableName) -> Result<Verdict> {

@@ -40,7 +40,9 @@ pub(crate) fn is_healthy_replica(context: &ClusterContext, node: &str) -> bool {
         Topology::Standalone | Topology::SinglePrimary => context.score(node) >= Some(score::REPLICA_ASYNC.into()),
     };
     let compared = Record::read(&context.configuration, &context.resource.id);
-    let differs = compared.has_more || compared.differences.iter().any(|it| it.nodes.contains(node));
+    let differs = compared.has_more
+        || compared.crashes.contains_key(node)
+        || compared.differences.iter().any(|it| it.nodes.contains(node));
     is_healthy && !differs && context.is_ready(node) && context.last_primary().is_some_and(|primary| primary != node)
 }
 

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::decide::{Cause, Comparison, Diagnosis, Treatment, treatment};
+use super::crash::Check;
+use super::decide::{Cause, Comparison, Crash, Diagnosis, Treatment, treatment};
 use super::{Backoff, record};
 use crate::cluster::admin::Standby;
 use crate::cluster::topology::Topology;
@@ -42,6 +43,7 @@ impl Data {
         context: &mut ClusterContext,
         report: &mut NodeReport,
         publisher: &mut Publisher,
+        check: &Check,
     ) -> Result<()> {
         let node = context.own_name.clone();
         let is_managed = context
@@ -52,16 +54,17 @@ impl Data {
             return Ok(());
         }
         let unfinished = files::read(&rebuild::marker(context))?;
-        let is_damaged = report.damage.is_some();
+        let crash = crash_state(context, check);
+        let needs_data = report.damage.is_some() || matches!(crash, Crash::Differs | Crash::NotComparable);
         self.is_suspect =
-            is_damaged || unfinished.is_some() || context.score(&node) < Some(score::REPLICA_LAGGING.into());
+            needs_data || unfinished.is_some() || context.score(&node) < Some(score::REPLICA_LAGGING.into());
         if !self.is_suspect {
             *self = Data::default();
             return forget_attempts(context);
         }
         let work = match unfinished {
             Some(cause) => Some(Work::Resume(String::from_utf8_lossy(&cause).into_owned())),
-            None => find_work(context, is_damaged)?,
+            None => find_work(context, needs_data)?,
         };
         let Some(work) = work else { return Ok(()) };
         let backoff = self.backoff.get_or_insert(Backoff::first_after(Duration::ZERO));
@@ -72,13 +75,13 @@ impl Data {
             publisher.publish(context, report)?;
             result = match work {
                 Work::Resume(cause) => resume(context, cause),
-                Work::Repair(condition) => repair(context, condition.as_ref(), report.damage.as_ref()),
+                Work::Repair(condition) => repair(context, condition.as_ref(), report.damage.as_ref(), crash),
             };
             backoff.begin_next();
             report.damage.take_if(|_| result.is_ok());
             self.waiting = result.as_ref().err().map(Error::to_string);
         }
-        report.waiting.clone_from(&self.waiting);
+        report.waiting = self.waiting.clone().or(report.waiting.take());
         result
     }
 }
@@ -113,7 +116,30 @@ fn forget_attempts(context: &ClusterContext) -> Result<()> {
     Ok(())
 }
 
-fn find_work(context: &ClusterContext, is_damaged: bool) -> Result<Option<Work>> {
+fn crash_state(context: &ClusterContext, check: &Check) -> Crash {
+    let node = &context.own_name;
+    let record = comparisons::Record::read(&context.configuration, &context.resource.id);
+    if !record.crashes.contains_key(node) {
+        Crash::None
+    } else if !record.awaits_comparison(node) {
+        Crash::Differs
+    } else if check.has_given_up() {
+        Crash::NotComparable
+    } else {
+        Crash::NotCompared
+    }
+}
+
+/// Whether `baton verify` has found a difference that no crash of this node explains.
+fn has_other_differences(context: &ClusterContext) -> bool {
+    let node = &context.own_name;
+    let record = comparisons::Record::read(&context.configuration, &context.resource.id);
+    let has_crashed = record.crashes.contains_key(node);
+    let mut differences = record.differences_of(node);
+    record.has_more || differences.any(|difference| !has_crashed || !difference.is_non_transactional)
+}
+
+fn find_work(context: &ClusterContext, needs_data: bool) -> Result<Option<Work>> {
     let node = &context.own_name;
     if context.primary().is_none_or(|primary| primary == *node) || !context.is_ready(node) {
         return Ok(None);
@@ -121,16 +147,21 @@ fn find_work(context: &ClusterContext, is_damaged: bool) -> Result<Option<Work>>
     let overview = context.overview()?;
     // A repair would wait for this node's long transaction, and a promotion for the repair.
     let is_busy = |it: &Member| match it.node == *node {
-        true => it.is_applying() && it.backlog.is_some() && !is_damaged,
+        true => it.is_applying() && it.backlog.is_some() && !needs_data,
         false => context.is_paused(&it.node) && it.has(Code::SelfHealing),
     };
     let condition = overview.member(node).and_then(|member| member.condition.clone());
     let condition = condition.filter(|it| matches!(it.cure, Some(Cure::Rebuild | Cure::Repair)));
-    let has_work = (is_damaged || condition.is_some()) && !overview.members.iter().any(is_busy);
+    let has_work = (needs_data || condition.is_some()) && !overview.members.iter().any(is_busy);
     Ok(has_work.then_some(Work::Repair(condition)))
 }
 
-fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: Option<&FileDamage>) -> Result<()> {
+fn repair(
+    context: &mut ClusterContext,
+    condition: Option<&Condition>,
+    damage: Option<&FileDamage>,
+    crash: Crash,
+) -> Result<()> {
     let (id, node) = (&context.resource.id, &context.own_name);
     let replica = Replica::open(&context.resource, node)?;
     let past = replica.past()?;
@@ -160,7 +191,8 @@ fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: O
             Err(error) => return Err(error),
         },
         past,
-        rows_may_differ: comparisons::Record::read(&context.configuration, id).may_differ(node),
+        rows_may_differ: has_other_differences(context),
+        crash,
     };
     let cause = match treatment(&diagnosis) {
         Treatment::Wait(why) => {
@@ -174,7 +206,7 @@ fn repair(context: &mut ClusterContext, condition: Option<&Condition>, damage: O
         cause: describe(cause, id, damage),
         follows_failover: cause == Cause::ReceivedLate || past.was_succeeded && !is_damaged,
     };
-    let old = if is_damaged {
+    let old = if is_damaged || cause == Cause::NonTransactionalTables {
         OldData::Keep
     } else {
         OldData::KeepUntilNextTime
@@ -198,6 +230,11 @@ fn describe(cause: Cause, resource: &str, damage: Option<&FileDamage>) -> String
         }
         Cause::HarmlessErrant(count) => format!("it had errant transactions that changed no rows ({count})"),
         Cause::MissingBinlog => "it needed missing, corrupt or purged binary logs of the primary".to_owned(),
+        Cause::NonTransactionalTables => {
+            "its non-transactional tables were not found equal to the primary's after its crash; its previous data is kept under \
+             .baton in the data directory"
+                .to_owned()
+        }
         Cause::IncompleteAfterCrash => "its crash had damaged its data".to_owned(),
     }
 }

@@ -14,6 +14,17 @@ pub(super) enum Comparison {
     ServerDown,
 }
 
+/// What is known about a node's non-transactional tables since its last crash.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Crash {
+    /// It has not crashed, has no such tables, or they were found equal.
+    None,
+    NotCompared,
+    /// Several attempts have failed for one of the tables.
+    NotComparable,
+    Differs,
+}
+
 /// A replica that cannot be repaired in place.
 pub(super) struct Diagnosis {
     /// Of its condition.
@@ -23,8 +34,9 @@ pub(super) struct Diagnosis {
     pub(super) has_copied_damage: bool,
     pub(super) comparison: Comparison,
     pub(super) past: Past,
-    /// According to `baton verify`.
+    /// According to `baton verify`, and not because of a crash.
     pub(super) rows_may_differ: bool,
+    pub(super) crash: Crash,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +47,7 @@ pub(super) enum Cause {
     HarmlessErrant(usize),
     MissingBinlog,
     IncompleteAfterCrash,
+    NonTransactionalTables,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,11 +81,14 @@ pub(super) fn treatment(node: &Diagnosis) -> Treatment {
         );
     Treatment::Rebuild(match (surplus, node.code) {
         _ if node.is_damaged => Cause::DamagedFiles,
+        _ if matches!(node.crash, Crash::Differs | Crash::NotComparable) => Cause::NonTransactionalTables,
         (Surplus::Uncommitted(count), _) => Cause::Uncommitted(count),
         (Surplus::ReceivedLate, _) => Cause::ReceivedLate,
         (Surplus::Harmless(count), _) if errant_explains => Cause::HarmlessErrant(count),
         (_, Code::ReceiverFailed) => Cause::MissingBinlog,
         (_, Code::DamagedTables | Code::LostOwnTransactions) if node.past.was_succeeded => Cause::IncompleteAfterCrash,
+        // The rows of an interrupted statement stop the applier, and then they cannot be compared.
+        (_, Code::ApplierFailed) if node.crash == Crash::NotCompared => Cause::NonTransactionalTables,
         // Rows that were written without a binary log are a common cause of the rest.
         _ => return Treatment::Wait("its GTIDs do not explain its problem"),
     })
@@ -119,6 +135,7 @@ mod tests {
             comparison,
             past: Past::default(),
             rows_may_differ: false,
+            crash: Crash::None,
         };
         change(&mut node);
         match treatment(&node) {
@@ -162,6 +179,35 @@ mod tests {
             cause(ServerDown, Code::ReceiverFailed, |it| it.past.is_covered = true),
             None
         );
+    }
+
+    #[test]
+    fn a_crash_explains_only_differences_in_non_transactional_tables() {
+        let nothing = Dispensable(Surplus::Nothing);
+        let rebuilt = Some(Cause::NonTransactionalTables);
+        assert_eq!(cause(nothing, Code::Other, |node| node.crash = Crash::Differs), rebuilt);
+        assert_eq!(
+            cause(nothing, Code::Other, |node| node.crash = Crash::NotComparable),
+            rebuilt
+        );
+        assert_eq!(
+            cause(nothing, Code::ApplierFailed, |node| node.crash = Crash::NotCompared),
+            rebuilt
+        );
+        assert_eq!(cause(nothing, Code::ApplierFailed, |_| {}), None);
+        assert_eq!(
+            cause(nothing, Code::Other, |node| node.crash = Crash::NotCompared),
+            None
+        );
+        assert_eq!(
+            cause(MayHaveOnlyCopy, Code::Other, |node| node.crash = Crash::Differs),
+            None
+        );
+        let also_others = |node: &mut Diagnosis| {
+            node.crash = Crash::Differs;
+            node.rows_may_differ = true;
+        };
+        assert_eq!(cause(nothing, Code::Other, also_others), None);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! `self_heal=true`: each node does for itself what `baton status` would ask of an administrator, where that cannot lose data.
 
+mod crash;
 mod data;
 mod decide;
 mod failures;
@@ -20,12 +21,13 @@ use crate::sys::deadline::Deadline;
 pub(crate) struct Healer {
     failures: failures::Failures,
     data: data::Data,
+    crash: crash::Check,
 }
 
 impl Healer {
     /// Whether the last step found nothing to do or to wait for.
     pub(crate) fn is_idle(&self) -> bool {
-        self.failures.is_empty() && !self.data.is_suspect
+        self.failures.is_empty() && !self.data.is_suspect && self.crash.is_idle()
     }
 
     /// Called every few seconds. Adds to the report what it waits for. Returns when a rebuild has ended.
@@ -55,7 +57,9 @@ impl Healer {
         {
             return cleared;
         }
-        cleared.and(self.data.step(context, report, publisher))
+        let compared = self.crash.step(context, report);
+        let repaired = self.data.step(context, report, publisher, &self.crash);
+        cleared.and(compared).and(repaired)
     }
 }
 

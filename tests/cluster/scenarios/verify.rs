@@ -1,11 +1,14 @@
 //! `baton verify` with one primary.
 
-use lab::family::{Words, both};
+use lab::Fault::Kill;
+use lab::family::{Family, Words, both};
 
-use super::{MARIADB, MYSQL_9, Scenario, release, test};
-use crate::script::Expect::{CaughtUp, Prints};
-use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Shell, Sql};
-use crate::script::Who::{Primary, Replica, Sibling};
+use super::healing::LAST_REPAIR;
+use super::rebuild::FORGET_OLD;
+use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test};
+use crate::script::Expect::{Answers, CaughtUp, NewPrimary, Prints, Whole};
+use crate::script::Step::{self, Baton, Busy, CleanUp, Cluster, Expect, Hit, In, Shell, Sql};
+use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
 /// A composite key over three chunks, a binary key, no key at all, and a row that keeps returning to an earlier value.
 const TABLES: Words = both(
@@ -44,7 +47,7 @@ const DAMAGE: Words = unlogged!(
     DELETE FROM shop.devices; INSERT INTO shop.digits VALUES (7); CREATE TABLE shop.extra (id INT)"
 );
 
-pub(super) const SCENARIOS: &[Scenario] = &[ROWS_COMPARED, DIFFERING_DONOR];
+pub(super) const SCENARIOS: &[Scenario] = &[ROWS_COMPARED, DIFFERING_DONOR, NON_TRANSACTIONAL];
 
 const ROWS_COMPARED: Scenario = Scenario {
     name: "rows-compared",
@@ -139,5 +142,88 @@ const DIFFERING_DONOR: Scenario = Scenario {
         Sql(Replica, unlogged!("DELETE FROM shop.flag")),
         Baton(Primary, "verify shop"),
         Sql(Primary, both("DROP DATABASE shop")),
+    ],
+};
+
+const IS_HEALTHY: Step = Expect(Prints(
+    Replica,
+    "baton status",
+    &[both("loses nothing"), both("exit status 0")],
+));
+const AWAITS_COMPARISON: Step = Expect(Prints(
+    Primary,
+    "baton status",
+    &[
+        both("failover is unknown: {replica} has crashed"),
+        both("baton verify"),
+        both("exit status 1"),
+    ],
+));
+
+const NON_TRANSACTIONAL: Scenario = Scenario {
+    name: "non-transactional-tables",
+    story: "a crashed node's MyISAM table is compared, and the node is rebuilt only if an interrupted statement has changed it",
+    runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+    bound: 5,
+    script: &[
+        CleanUp,
+        FORGET_OLD,
+        Sql(
+            Primary,
+            both(
+                "CREATE TABLE app.m (id INT PRIMARY KEY, v INT) ENGINE = MyISAM; INSERT INTO app.m \
+                 WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900) SELECT i, 0 FROM n",
+            ),
+        ),
+        Expect(CaughtUp(Replica)),
+        WITHOUT_SELF_HEALING,
+        Hit(Replica, Kill),
+        AWAITS_COMPARISON,
+        Baton(Primary, "verify app.m"),
+        Expect(Prints(Primary, "baton status", &[both("loses nothing")])),
+        Hit(Replica, Kill),
+        AWAITS_COMPARISON,
+        WITH_SELF_HEALING,
+        IS_HEALTHY,
+        Shell(Replica, both("test ! -e /var/lib/mysql/.baton/old")),
+        // The first ten rows change at once.
+        Busy(
+            Primary,
+            both("UPDATE app.m SET v = 1 + SLEEP(IF(id > 10, 600, 0)) WHERE id > 0 ORDER BY id"),
+        ),
+        Expect(Answers(
+            Primary,
+            both(
+                "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep' AND INFO LIKE 'UPDATE%'",
+            ),
+            "1",
+        )),
+        Hit(Primary, Kill),
+        Expect(NewPrimary),
+        In(
+            Family::MySql,
+            &[
+                Expect(Prints(
+                    Successor,
+                    "baton status",
+                    &[
+                        both("tables differ between the nodes: app.m"),
+                        both("not clone the rows of app.m"),
+                    ],
+                )),
+                Sql(Successor, both("ALTER TABLE app.m ENGINE = InnoDB")),
+            ],
+        ),
+        Expect(Prints(
+            Successor,
+            LAST_REPAIR,
+            &[both("{primary} rebuilt"), both("non-transactional")],
+        )),
+        Shell(Primary, both("ls /var/lib/mysql/.baton/old/app/m.*")),
+        Expect(Whole),
+        IS_HEALTHY,
+        Expect(Answers(Primary, both("SELECT SUM(v) FROM app.m"), "0")),
+        Sql(Successor, both("DROP TABLE app.m")),
+        Shell(Primary, both("rm -rf /var/lib/mysql/.baton")),
     ],
 };

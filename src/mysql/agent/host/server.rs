@@ -7,6 +7,7 @@ use crate::error::{Error, Result};
 use crate::mysql::decide::start::{Recovery, replicated};
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{BackupNote, Database, LocalServer, Source, Store};
+use crate::mysql::records::crashes;
 use crate::mysql::server::dialect::Family;
 use crate::mysql::server::dialect::rescue::Rescue;
 use crate::mysql::server::salvage::Salvage;
@@ -99,6 +100,9 @@ impl LocalServer for Host<'_> {
                 "{what}, so its rows would be wrong: restore that, or run `baton rebuild`. If this is the only copy, start it once \
                  with innodb_force_recovery=1"
             )));
+        }
+        if let Some(cluster) = &self.cluster {
+            crashes::note(cluster, self.instance(), self.config)?;
         }
         launch::launch(self.context, self.config, recovery)
     }

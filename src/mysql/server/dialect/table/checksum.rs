@@ -65,9 +65,18 @@ pub(crate) fn prepare_session(connection: &mut Connection, limit: Duration) -> R
 
 /// The applications' tables, without views.
 pub(crate) fn tables(connection: &mut Connection) -> Result<Vec<TableName>> {
+    tables_where(connection, "TRUE")
+}
+
+/// Those with rows of their own that a crash can leave different from the binary log.
+pub(crate) fn non_transactional_tables(connection: &mut Connection) -> Result<Vec<TableName>> {
+    tables_where(connection, "ENGINE IN ('MyISAM', 'Aria', 'ARCHIVE', 'CSV')")
+}
+
+fn tables_where(connection: &mut Connection, condition: &str) -> Result<Vec<TableName>> {
     let query = format!(
         "SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, 0 AS digest FROM information_schema.TABLES \
-         WHERE {OF_APPLICATIONS} AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED')"
+         WHERE {OF_APPLICATIONS} AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') AND {condition}"
     );
     Ok(by_table(connection, &query)?.into_keys().collect())
 }

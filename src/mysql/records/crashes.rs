@@ -1,0 +1,51 @@
+//! The nodes whose non-transactional tables have not been compared since a crash. Such a table keeps the rows of an interrupted
+//! statement, which no binary log has, and a power cut may take rows that the binary log has.
+//!
+//! Each node has a cluster option of its own, because several may start at once. Its value is the time of the start.
+
+use std::collections::BTreeMap;
+
+use crate::cluster::Cluster;
+use crate::cluster::configuration::Configuration;
+use crate::cluster::store::key;
+use crate::error::Result;
+use crate::mysql::config::Config;
+use crate::mysql::server::{recovery_files, tables};
+use crate::ocf::log;
+use crate::sys::clock;
+
+fn option(resource: &str, node: &str) -> String {
+    key(resource, &format!("crashed-{node}"))
+}
+
+/// Called before a launch, which removes the signs of a crash.
+pub(crate) fn note(cluster: &Cluster, resource: &str, config: &Config) -> Result<()> {
+    let Some(table) = tables::not_crash_safe(&config.datadir).into_iter().next() else {
+        return Ok(());
+    };
+    if !recovery_files::has_crashed(config) {
+        return Ok(());
+    }
+    log::warning(&format!(
+        "the server has crashed, so non-transactional tables such as {table} may differ from those of the other nodes"
+    ));
+    set(cluster, resource, &cluster.node, Some(&clock::utc_stamp()))
+}
+
+/// The time for each of these nodes.
+pub(super) fn read(cib: &Configuration, resource: &str) -> BTreeMap<String, String> {
+    let mut crashes = BTreeMap::new();
+    for node in cib.nodes() {
+        if let Some(time) = cib.option(&option(resource, &node)) {
+            crashes.insert(node, time.to_owned());
+        }
+    }
+    crashes
+}
+
+pub(super) fn set(cluster: &Cluster, resource: &str, node: &str, time: Option<&str>) -> Result<()> {
+    match time {
+        Some(time) => cluster.set_property(&option(resource, node), time),
+        None => cluster.delete_property(&option(resource, node)),
+    }
+}
