@@ -201,6 +201,10 @@ pub(crate) trait Database {
 
     /// Starts the applier alone.
     fn start_applier(&mut self) -> Result<()>;
+    /// Creates the tables of the schema `baton` on a replica whose applier is stopped. Returns whether one was missing.
+    fn create_own_tables(&mut self) -> Result<bool> {
+        Ok(false)
+    }
     /// Starts receiver and applier. MariaDB deletes received transactions by that if both were stopped.
     fn start_replication(&mut self) -> Result<()>;
     /// Stops receiver and applier.

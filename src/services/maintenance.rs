@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::context_cache::ContextCache;
 use super::fence_check::FenceCheck;
 use super::heal::Healer;
+use super::own_tables::OwnTables;
 use super::report::Publisher;
 use super::warmup::Refresher;
 use super::{ErrorLog, absent_peer, backup, fallback};
@@ -69,6 +70,7 @@ struct Worker {
     log: LogWatch,
     publisher: Publisher,
     fence_check: FenceCheck,
+    own_tables: OwnTables,
     warmup: Refresher,
     fallback: Option<JoinHandle<()>>,
     /// A thread of its own, because a rebuild takes long.
@@ -97,6 +99,7 @@ impl Worker {
             self.fallback
                 .get_or_insert_with(|| std::thread::spawn(move || fallback::run(&resource, &node)));
             absent_peer::step(context)?;
+            self.own_tables.step(context);
             self.warmup.step(context)?;
         }
         if context.cluster.is_err() {

@@ -8,6 +8,7 @@ mod fence_check;
 mod heal;
 pub(crate) mod maintenance;
 pub(crate) mod observer;
+mod own_tables;
 pub(crate) mod report;
 mod warmup;
 

@@ -11,10 +11,30 @@ use crate::lab::{Lab, N1, N2, N3};
 #[test]
 fn what_an_agent_with_the_documented_privileges_does_and_sees() {
     let lab = Lab::of(Server::administered).serve();
+    check(&lab, a_replica_creates_the_tables_that_only_its_primary_has);
     check(&lab, they_suffice_for_elections);
     check(&lab, a_disk_that_nobody_may_test_is_a_weakness_that_names_the_grant);
     // Last: only a rebuild makes n2 acknowledge again.
     check(&lab, a_replica_that_leaves_something_out_says_so);
+}
+
+/// No service has replicated their definitions here, as on a primary of release 1.1.0.
+fn a_replica_creates_the_tables_that_only_its_primary_has(lab: &Lab) {
+    lab.await_ackers(N1, 2);
+    lab.monitor(N1).expect(8);
+    write_unlogged(lab, N1, "CREATE TABLE baton.cached_pages (id INT PRIMARY KEY)");
+    write_unlogged(lab, N3, "CREATE DATABASE baton");
+    lab.sql(
+        N1,
+        "ALTER DATABASE baton CHARACTER SET utf8mb4; ALTER TABLE baton.probe FORCE; \
+         ALTER TABLE baton.cached_pages CONVERT TO CHARACTER SET utf8mb4; OPTIMIZE TABLE baton.probe",
+    );
+    for node in [N2, N3] {
+        lab.await_applier(node, "No");
+        assert_eq!(lab.monitor(node).expect(0).said(), None);
+        assert!(lab.score(node).is_some() && lab.server(node).read_only());
+    }
+    lab.same_rows(&[N1, N2, N3]);
 }
 
 /// n3 is primary after that.

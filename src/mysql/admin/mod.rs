@@ -10,6 +10,7 @@ pub(crate) mod lone_boot;
 mod member;
 pub(crate) mod options;
 pub(crate) mod overview;
+pub(crate) mod own_tables;
 pub(crate) mod parameters;
 pub(crate) mod provision;
 pub(crate) mod repair;

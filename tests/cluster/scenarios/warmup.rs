@@ -1,10 +1,10 @@
 //! A new primary has the former one's hot pages in its buffer pool.
 
-use lab::family::both;
+use lab::family::{Words, both};
 
 use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_9, Scenario, release, test};
-use crate::script::Expect::{CaughtUp, PrimaryOn};
-use crate::script::Step::{self, Expect, Measure, Pause, Resume, Shell, Sql, Steps, Write};
+use crate::script::Expect::{Answers, CaughtUp, PrimaryOn};
+use crate::script::Step::{self, Baton, Expect, Measure, Pause, Resume, Shell, Sql, Steps, Write};
 use crate::script::Who::{Primary, Replica, Successor};
 
 macro_rules! call {
@@ -22,6 +22,18 @@ const COLD_REPLICA: Step = Steps(&[
     Resume,
     // InnoDB keeps a page if it is used again after a second.
     call!(Primary, "for round in 1 2 3; do hot_query; sleep 1; done"),
+]);
+/// The comment shows that a server has the tables from the binary log, and has not created them after an error.
+const REPLICATED_TABLES: Words =
+    both("SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_COMMENT LIKE '%each server has its own rows'");
+/// After a switchover.
+const OWN_TABLES_ARE_REPLICATED: Step = Steps(&[
+    Expect(Answers(Primary, REPLICATED_TABLES, "3")),
+    Sql(
+        Successor,
+        both("ALTER TABLE baton.cached_pages CONVERT TO CHARACTER SET utf8mb4; ALTER TABLE baton.probe FORCE"),
+    ),
+    Expect(CaughtUp(Primary)),
 ]);
 const IS_WARM: Step = Steps(&[
     Step::CleanUp,
@@ -49,6 +61,30 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             call!(Replica, "switch_over"),
             Expect(PrimaryOn(Replica)),
             IS_WARM,
+            OWN_TABLES_ARE_REPLICATED,
+        ],
+    },
+    Scenario {
+        name: "own-tables-only-on-primary",
+        story: "only the primary has baton's tables, as release 1.1.0 leaves them: it replicates their definitions",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 3,
+        script: &[
+            Shell(Primary, both("systemctl stop baton-maintenance")),
+            Sql(
+                Primary,
+                both(
+                    "DROP DATABASE baton; SET sql_log_bin = 0; CREATE DATABASE IF NOT EXISTS baton; \
+                     CREATE TABLE baton.hot_pages (id INT PRIMARY KEY); CREATE TABLE baton.cached_pages (id INT PRIMARY KEY)",
+                ),
+            ),
+            Expect(CaughtUp(Replica)),
+            Shell(Primary, both("systemctl start baton-maintenance")),
+            Expect(Answers(Replica, REPLICATED_TABLES, "3")),
+            Baton(Replica, "rebuild {replica} --yes --discard-old"),
+            Baton(Replica, "switchover {replica} --yes"),
+            Expect(PrimaryOn(Replica)),
+            OWN_TABLES_ARE_REPLICATED,
         ],
     },
     Scenario {

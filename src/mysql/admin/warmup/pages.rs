@@ -1,4 +1,4 @@
-//! A set of InnoDB pages, and the unreplicated tables from which replicas read the primary's.
+//! A set of InnoDB pages, and the tables from which replicas read the primary's.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,11 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::error::Result;
 use crate::mysql::server::connection::{Connection, Statement, quote};
+use crate::mysql::server::dialect::own_tables::{self, OwnTable};
 
 /// The pages in one bitmap.
 const SEGMENT: u64 = 1 << 16;
 const ROWS_PER_INSERT: usize = 50;
-const DEFINITION: &str = "(id INT PRIMARY KEY, tablespace TEXT NOT NULL, \
-    segment INT UNSIGNED NOT NULL, bitmap TEXT NOT NULL) ENGINE=InnoDB CHARSET=utf8mb4 \
-    COMMENT='the contents of the buffer pool, written by baton, not replicated'";
 
 /// A part of the buffer pool.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -24,10 +22,10 @@ pub(super) enum Tier {
 }
 
 impl Tier {
-    fn table(self) -> &'static str {
+    fn table(self) -> OwnTable {
         match self {
-            Tier::Hot => "baton.hot_pages",
-            Tier::All => "baton.cached_pages",
+            Tier::Hot => own_tables::HOT_PAGES,
+            Tier::All => own_tables::CACHED_PAGES,
         }
     }
 }
@@ -61,8 +59,8 @@ impl Pages {
 
     /// The session must not write to the binary log.
     pub(super) fn store(&self, session: &mut Connection, tier: Tier) -> Result<()> {
-        let table = tier.table();
-        session.run(format!("CREATE TABLE IF NOT EXISTS {table} {DEFINITION}"))?;
+        tier.table().create_locally(session)?;
+        let table = format!("baton.{}", tier.table().name);
         session.run("BEGIN")?;
         session.run(format!("DELETE FROM {table}"))?;
         let mut rows = Vec::new();
@@ -76,7 +74,7 @@ impl Pages {
         for rows in rows.chunks(ROWS_PER_INSERT) {
             let insert = format!("INSERT INTO {table}");
             session.run(Statement::shown_as(
-                format!("{insert} VALUES {}", rows.join(",")),
+                format!("{insert} (id, tablespace, segment, bitmap) VALUES {}", rows.join(",")),
                 &insert,
             ))?;
         }
@@ -85,7 +83,10 @@ impl Pages {
 
     pub(super) fn fetch(primary: &mut Connection, tier: Tier) -> Result<Pages> {
         let mut pages = Pages::default();
-        for row in primary.rows(&format!("SELECT tablespace, segment, bitmap FROM {}", tier.table()))? {
+        for row in primary.rows(&format!(
+            "SELECT tablespace, segment, bitmap FROM baton.{}",
+            tier.table().name
+        ))? {
             let key = (row.text(&["tablespace"])?.to_owned(), row.number(&["segment"])?);
             pages
                 .0

@@ -11,7 +11,7 @@ use crate::mysql::agent::replication::ackers::{self, Checked};
 use crate::mysql::agent::replication::detached::{
     corrupt_event, defers_following, find_primary, has_stopped, is_left_behind, is_orphaned, needs_primary,
 };
-use crate::mysql::agent::replication::{acknowledge, handover, survivors};
+use crate::mysql::agent::replication::{acknowledge, handover, own_tables, survivors};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::monitor::{Prospect, Readable, Score, Verdict, View, report};
 use crate::mysql::decide::reason::Reason;
@@ -29,7 +29,10 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     if resource.context.probe || !resource.is_clustered() {
         return probe(resource, &resource.store.record()?, &resource.look()?);
     }
-    let seen = resource.look_and_try_audit()?;
+    let mut seen = resource.look_and_try_audit()?;
+    if seen.server().is_some_and(|server| own_tables::supply(resource, server)) {
+        seen = resource.look()?;
+    }
     let record = resource.store.record()?;
     let observed = seen.server().cloned();
     let server = observed.as_ref();

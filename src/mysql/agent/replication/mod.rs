@@ -6,5 +6,6 @@ mod delivery;
 pub(crate) mod detached;
 pub(crate) mod follow;
 pub(crate) mod handover;
+pub(crate) mod own_tables;
 pub(crate) mod source;
 pub(crate) mod survivors;

@@ -9,6 +9,7 @@ pub(crate) mod listing;
 pub(crate) mod logs;
 pub(crate) mod mariadb;
 pub(crate) mod mysql;
+pub(crate) mod own_tables;
 pub(crate) mod probe;
 pub(crate) mod rescue;
 pub(crate) mod saved_source;

@@ -1,6 +1,7 @@
-//! The table `baton.probe`: one row that a primary writes to test its disk. It is not replicated, so every server has its own.
+//! The table `baton.probe`: one row that a primary writes to test its disk. The row is not replicated, so every server has its own.
 //! The statements are the same for all server families.
 
+use super::own_tables::PROBE;
 use super::status::Named;
 use crate::error::{Error, Result};
 use crate::mysql::server::connection::Connection;
@@ -8,11 +9,6 @@ use crate::mysql::server::connection::Connection;
 /// Waits for no lock: that would say nothing about the disk.
 const APART: &str = "SET SESSION sql_log_bin=0, lock_wait_timeout=1, innodb_lock_wait_timeout=1";
 const WRITE: &str = "REPLACE INTO baton.probe (one, written_at) VALUES (1, UTC_TIMESTAMP(6))";
-const CREATE: [&str; 2] = [
-    "CREATE DATABASE IF NOT EXISTS baton",
-    "CREATE TABLE IF NOT EXISTS baton.probe (one TINYINT PRIMARY KEY, written_at DATETIME(6) NOT NULL) ENGINE=InnoDB \
-     COMMENT='shows whether the disk takes writes, written by baton, not replicated'",
-];
 /// ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE.
 const NOT_THERE: [u16; 2] = [1049, 1146];
 
@@ -37,7 +33,7 @@ pub(crate) fn prepare(connection: &mut Connection) -> Result<()> {
 pub(crate) fn write(connection: &mut Connection) -> Result<()> {
     match connection.run(WRITE) {
         Err(Error::Sql { code, .. }) if NOT_THERE.contains(&code) => {
-            CREATE.iter().try_for_each(|statement| connection.run(*statement))?;
+            PROBE.create_locally(connection)?;
             connection.run(WRITE)
         }
         other => other,

@@ -62,7 +62,7 @@ const READ_ONLY_START: [&str; 6] = [
 
 /// Crash recovery removes unconfirmed transactions from the binary log. It may remove the last confirmed one as well, so another
 /// node must have everything.
-const TRUNCATE_UNCONFIRMED: &str = "--init-rpl-role=SLAVE";
+pub(crate) const TRUNCATE_UNCONFIRMED: &str = "--init-rpl-role=SLAVE";
 /// Crash recovery commits them, whatever a configuration file says.
 const COMMIT_UNCONFIRMED: &str = "--init-rpl-role=MASTER";
 /// The first version of each series with this option (MDEV-33465). Later series always have it.
@@ -220,6 +220,10 @@ impl Database for MariaDb {
     /// With both threads stopped, this would delete the relay log: the caller knows that one runs.
     fn start_applier(&mut self) -> Result<()> {
         self.connection.run("START SLAVE SQL_THREAD")
+    }
+
+    fn create_own_tables(&mut self) -> Result<bool> {
+        super::own_tables::create_missing(&mut self.connection)
     }
 
     fn start_replication(&mut self) -> Result<()> {

@@ -254,6 +254,10 @@ impl Database for MySql {
         self.replica("START", "SQL_THREAD")
     }
 
+    fn create_own_tables(&mut self) -> Result<bool> {
+        super::own_tables::create_missing(&mut self.connection)
+    }
+
     fn start_replication(&mut self) -> Result<()> {
         self.replica("START", "")
     }
