@@ -147,7 +147,7 @@ pub(crate) fn release_stalled_commits(resource: &Resource, node: &str) -> Result
     let Some(_lock) = host.try_lock(host::locks::Guarded::Actions)? else {
         return Ok(());
     };
-    agent::replication::ackers::release_stalled_commits(&host.resource())
+    agent::replication::ackers::check_in_maintenance(&host.resource())
 }
 
 fn demote(host: &Host<'_>) -> Result<Outcome> {

@@ -1,4 +1,4 @@
-//! Falls back to asynchronous replication in maintenance mode, in which Pacemaker runs no monitor that would do it.
+//! Falls back to asynchronous replication and resumes semi-sync in maintenance mode, in which Pacemaker runs no monitor.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ pub(crate) fn run(id: &str, node: &str) {
         }
         let Some(resource) = &unmonitored else { continue };
         let result = mysql::release_stalled_commits(resource, node);
-        errors.note(&format!("{id}: cannot check for waiting commits"), &result);
+        errors.note(&format!("{id}: cannot check semi-sync replication"), &result);
     }
 }
 

@@ -157,6 +157,12 @@ pub(crate) fn is_settled(epoch: &Epoch, semi_sync: &SemiSync, policy: Policy, in
         && semi_sync.waits_for() == wanted
 }
 
+/// Whether the epoch requires fewer acknowledgements than the connected semi-sync replicas could give, as after a fallback.
+pub(crate) fn may_resume(epoch: &Epoch, semi_sync: &SemiSync, policy: Policy, instances: Option<usize>) -> bool {
+    let wanted = wanted(policy, instances, semi_sync.most, epoch.ackers.len());
+    epoch.required < wanted && semi_sync.clients >= wanted
+}
+
 /// What a connected replica does next about acknowledging.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]

@@ -1,11 +1,11 @@
 //! The only replica goes away in maintenance mode, in which Pacemaker neither monitors nor fences.
 
-use lab::Fault::{Kill, PowerOff, PowerOn, ShutDown};
+use lab::Fault::{Freeze, Kill, PowerOff, PowerOn, ShutDown};
 use lab::family::both;
 
-use super::{MARIADB, MYSQL_9, Scenario, release, test};
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{PrimaryOn, Prints, Whole};
-use crate::script::Step::{self, Cluster, Expect, Hit, Steps, Write};
+use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Measure, Shell, Steps, Write};
 use crate::script::Who::{Primary, Replica};
 
 const BEGIN: Step = Steps(&[Cluster("baton maintenance on"), Write(1)]);
@@ -17,16 +17,27 @@ const FALLS_BACK: Step = Steps(&[
     )),
     Expect(PrimaryOn(Primary)),
 ]);
+const STALL_AND_RESUME: Step = Steps(&[
+    Hit(Replica, Freeze),
+    FALLS_BACK,
+    Shell(Replica, both("pkill -CONT --exact 'mariadbd|mysqld'")),
+    Expect(Prints(
+        Primary,
+        "crm_attribute --name baton-db-epoch --query --quiet",
+        &[both("\"required\":1")],
+    )),
+]);
 const END: Step = Cluster("baton maintenance off --yes");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-maintenance-server-stops",
-        story: "the only replica's server stops in maintenance mode: commits continue",
+        story: "the only replica's server stalls and then stops in maintenance mode: commits continue",
         runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 5,
         script: &[
             BEGIN,
+            STALL_AND_RESUME,
             Hit(Replica, Kill),
             FALLS_BACK,
             Expect(Prints(
@@ -35,6 +46,27 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("does not answer"), both("add --yes")],
             )),
             END,
+        ],
+    },
+    Scenario {
+        name: "pair-maintenance-stall",
+        story: "semi-sync resumes after a stall in maintenance mode, so the replica is promoted after the loss of the primary",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 30,
+        script: &[
+            FENCED_NODES_STAY_OFF,
+            BEGIN,
+            STALL_AND_RESUME,
+            Write(2),
+            Measure,
+            Hit(Primary, PowerOff),
+            Expect(Prints(Replica, "crm_mon --one-shot", &[both("UNCLEAN")])),
+            Baton(Replica, "maintenance off --yes || true"),
+            Expect(PrimaryOn(Replica)),
+            Expect(Prints(Replica, "baton history 1 --json", &[both("\"proven\": true")])),
+            CleanUp,
+            FENCED_NODES_REBOOT,
+            Hit(Primary, PowerOn),
         ],
     },
     Scenario {

@@ -10,7 +10,7 @@ use crate::cluster::Running;
 use crate::error::{During, Error, Result};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::ackers::{
-    ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step, next_ackers,
+    ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step, may_resume, next_ackers,
 };
 use crate::mysql::decide::slowness::Fallback;
 use crate::mysql::gtid::Position;
@@ -73,20 +73,31 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<St
     update(resource, server, gone, findings)
 }
 
-/// The part of [`check`] that must also run in maintenance mode. It changes nothing while commits complete.
-pub(crate) fn release_stalled_commits(resource: &Resource<'_>) -> Result<()> {
+/// The part of [`check`] that must also run in maintenance mode: the fallback to asynchronous replication, and its end.
+pub(crate) fn check_in_maintenance(resource: &Resource<'_>) -> Result<()> {
     let record = resource.store.record()?;
     let Some(own) = record.epoch.filter(|_| record.role == Role::Primary) else {
         return Ok(());
     };
     let server = resource.observe()?;
-    if server.read_only || !is_stalled(resource, &server, &own)? {
+    if server.read_only {
+        return Ok(());
+    }
+    let stalled = is_stalled(resource, &server, &own)?;
+    if !stalled
+        && !may_resume(
+            &own,
+            &server.semi_sync,
+            resource.config.policy,
+            resource.context.instances,
+        )
+    {
         return Ok(());
     }
     let findings = Findings {
         position: server.binlog_position.clone(),
         stopping: BTreeSet::new(),
-        stalled: true,
+        stalled,
         unacknowledged: server.semi_sync.unacknowledged != record.unacknowledged,
     };
     update(resource, &server, &BTreeSet::new(), findings).map(drop)
