@@ -187,6 +187,10 @@ impl Cluster {
         Ok(self.status()?.running(&self.resource))
     }
 
+    pub(crate) fn is_in_standby(&self) -> Result<bool> {
+        Ok(self.status()?.node(&self.node).is_some_and(|node| node.standby))
+    }
+
     pub(crate) fn status(&self) -> Result<Status> {
         Status::ask(&self.tools)
     }

@@ -44,6 +44,23 @@ const HOLD_START: Words = both(
 );
 const RELEASE_START: Words =
     both("rm /etc/mysql/conf.d/zz-init.cnf && echo 'DO 1;' | timeout 100 tee /run/init.sql && rm /run/init.sql");
+/// Unlike a server that waits for a pipe, this one has started its background threads.
+const HANGING_START: Step = Steps(&[
+    Shell(
+        Replica,
+        both(
+            "yes 'DO SLEEP(1);' | head -1000 >/run/init.sql && printf '[mysqld]\\ninit_file=/run/init.sql\\n' >/etc/mysql/conf.d/zz-init.cnf",
+        ),
+    ),
+    Hit(Replica, Kill),
+    IS_STARTING,
+    Shell(
+        Replica,
+        both(
+            "until ls -l /proc/$(pgrep -x 'mariadbd|mysqld')/fd | grep init.sql; do sleep 1; done; rm /run/init.sql /etc/mysql/conf.d/zz-init.cnf",
+        ),
+    ),
+]);
 const HOLD_STOP: Words = both("runuser -u mysql mkfifo /var/lib/mysql/ib_buffer_pool.incomplete");
 const RELEASE_STOP: Words =
     both("cd /var/lib/mysql && mv ib_buffer_pool.incomplete pipe && timeout 100 cat pipe >/dev/null && rm pipe");
@@ -192,7 +209,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Replica, HOLD_START),
             Shell(
                 Replica,
-                both("setsid --fork sh -c 'while echo \"DO 1;\"; do sleep 1; done >/run/init.sql' >/dev/null 2>&1"),
+                both(
+                    "setsid --fork sh -c 'while printf \"%8000s\\n\" \"DO 1;\"; do sleep 1; done >/run/init.sql' >/dev/null 2>&1",
+                ),
             ),
             Hit(Replica, Kill),
             IS_STARTING,
@@ -203,6 +222,28 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 ),
             ),
             Expect(Says(Replica, both("start failed: the server crashed during startup"))),
+            Cluster("cibadmin --modify --xml-text '<op id=\"db-start-0s\" timeout=\"300s\"/>'"),
+        ],
+    },
+    Scenario {
+        name: "start-hangs",
+        story: "a startup hangs: baton standby and baton rebuild abandon it, and otherwise it is killed after the timeout",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            HANGING_START,
+            Shell(
+                Replica,
+                both("timeout 100 baton standby {replica} --yes && ! pgrep -x 'mariadbd|mysqld'"),
+            ),
+            Baton(Replica, "unstandby {replica}"),
+            Expect(Whole),
+            HANGING_START,
+            Shell(Replica, both("timeout 200 baton rebuild {replica} --yes --discard-old")),
+            Expect(Whole),
+            Cluster("cibadmin --modify --xml-text '<op id=\"db-start-0s\" timeout=\"20s\"/>'"),
+            HANGING_START,
+            Expect(Says(Replica, both("which has made no progress"))),
             Cluster("cibadmin --modify --xml-text '<op id=\"db-start-0s\" timeout=\"300s\"/>'"),
         ],
     },

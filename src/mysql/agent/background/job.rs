@@ -27,6 +27,8 @@ pub(super) struct Order {
     pub(super) task: Task,
     /// The worker that must finish first.
     pub(super) after: Option<Process>,
+    #[serde(default)]
+    pub(super) after_task: Option<Task>,
 }
 
 /// The last job of a resource.
@@ -100,8 +102,13 @@ impl Job {
 
     /// Starts a worker, which begins when the previous one has finished.
     pub(super) fn queue(instance: &str, task: Task) -> Result<Job> {
-        let after = Job::running(instance).map(|job| job.worker);
-        let arguments = ["mysql".to_owned(), ACTION.to_owned(), encode(&Order { task, after })?];
+        let previous = Job::running(instance);
+        let order = Order {
+            task,
+            after_task: previous.as_ref().map(|job| job.task),
+            after: previous.map(|job| job.worker),
+        };
+        let arguments = ["mysql".to_owned(), ACTION.to_owned(), encode(&order)?];
         let nowhere = File::options().write(true).open("/dev/null");
         let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
         let worker = Process::read(command::respawn("baton", &arguments, nowhere.into())?);

@@ -5,6 +5,7 @@
 //! and counts in no proof.
 
 mod job;
+mod progress;
 pub(crate) mod worker;
 
 use std::time::Duration;

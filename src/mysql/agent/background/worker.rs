@@ -3,9 +3,12 @@
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
 
 use super::job::{Failure, Job, Order, Stage, Task};
+use super::progress::Progress;
 use crate::cluster::Cluster;
 use crate::cluster::store::{encode, key};
 use crate::code::Code;
@@ -14,6 +17,7 @@ use crate::format;
 use crate::mysql::agent::actions::{start, stop};
 use crate::mysql::agent::host::Host;
 use crate::mysql::config::{Config, PARAMS};
+use crate::mysql::server::dialect::mariadb::TRUNCATE_UNCONFIRMED;
 use crate::mysql::server::{daemon, error_log};
 use crate::mysql::state::{Condition, Liveness};
 use crate::ocf::env::{Context, Env};
@@ -25,9 +29,8 @@ use crate::sys::usage::Usage;
 const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
-/// The background threads of a server that hangs in its shutdown do less than this between two reports.
-const MIN_CPU_MS: u64 = 200;
-const MIN_BYTES: u64 = 16 << 10;
+/// A younger server may finish its startup, and then shuts down cleanly.
+const ABANDON_AFTER: Duration = Duration::from_secs(10);
 
 struct Worker {
     context: Context,
@@ -73,7 +76,7 @@ impl Worker {
         let cluster = Cluster::open(&self.context)?;
         let attribute = key(&self.context.instance, "condition");
         let (sender, done) = channel();
-        let (mut usage, mut progressed_at) = (Usage::default(), Instant::now());
+        let mut progress = Progress::new(self.order.task, self.stall_timeout);
         let result = std::thread::scope(|scope| {
             scope.spawn(move || sender.send(self.work()));
             loop {
@@ -82,15 +85,20 @@ impl Worker {
                     Err(RecvTimeoutError::Disconnected) => return Err(Error::State("internal error".to_owned())),
                     Err(RecvTimeoutError::Timeout) => {}
                 }
-                let earlier = std::mem::replace(&mut usage, self.server_usage());
-                if self.is_progress(earlier, usage) {
-                    progressed_at = Instant::now();
+                let usage = self.server_usage();
+                let now = self.context.deadline.age();
+                if self.is_queued() {
+                    // The previous worker judges its own progress.
+                    progress.reset(usage, now);
+                    if let Err(error) = self.abandon_start(&cluster) {
+                        log::warning(&format!("cannot abandon the server's startup: {error}"));
+                    }
+                    continue;
                 }
-                if !self.is_queued() {
-                    let _ = encode(&self.condition(usage)).and_then(|text| cluster.set_private(&attribute, &text));
-                }
-                if progressed_at.elapsed() > self.stall_timeout {
-                    progressed_at = Instant::now();
+                progress.observe(usage, now);
+                let _ = encode(&self.condition(usage)).and_then(|text| cluster.set_private(&attribute, &text));
+                if progress.is_stalled(now) {
+                    progress.reset(usage, now);
                     self.kill_server();
                 }
             }
@@ -138,20 +146,31 @@ impl Worker {
         }
     }
 
-    /// For a start, any sign of life counts: after a kill, it would only begin again.
-    fn is_progress(&self, earlier: Usage, now: Usage) -> bool {
-        let cpu_ms = (now.user_ms + now.system_ms).abs_diff(earlier.user_ms + earlier.system_ms);
-        match self.order.task {
-            Task::Start => now != earlier,
-            Task::Stop => {
-                cpu_ms >= MIN_CPU_MS
-                    || now
-                        .disk_bytes
-                        .abs_diff(earlier.disk_bytes)
-                        .max(now.file_bytes.abs_diff(earlier.file_bytes))
-                        >= MIN_BYTES
-            }
+    /// Ends the startup that this stop waits for, if the node is in standby. Any other stop lets a crash recovery finish.
+    fn abandon_start(&self, cluster: &Cluster) -> Result<()> {
+        let (Task::Stop, Some(Task::Start), Some(starter)) =
+            (self.order.task, self.order.after_task, &self.order.after)
+        else {
+            return Ok(());
+        };
+        let Liveness::Running(server) = daemon::find(&self.config.datadir)? else {
+            return Ok(());
+        };
+        // A server that is older than that worker is still shutting down.
+        if server.age() < ABANDON_AFTER || server.age() > starter.age() {
+            return Ok(());
         }
+        // MariaDB never starts again if it is killed while it truncates its binary log, which it does before it listens.
+        if server.was_given(TRUNCATE_UNCONFIRMED) && !server.listens_on(&self.config.socket) {
+            return Ok(());
+        }
+        if !cluster.is_in_standby()? {
+            return Ok(());
+        }
+        log::warning("this node is in standby: abandoning the startup, and killing the server");
+        // The worker first, because it would launch the server again.
+        starter.signal(Signal::SIGKILL)?;
+        daemon::kill(&self.config.datadir, Deadline::after(self.stall_timeout))
     }
 
     fn stall(&self) -> Error {
