@@ -7,7 +7,7 @@ use crate::cluster::configuration::Resource;
 use crate::cluster::preference::Preference;
 use crate::code::Code;
 use crate::context::{ClusterContext, PROMOTED, is_address};
-use crate::mysql::admin::lone_boot::LoneBoot;
+use crate::mysql::admin::lone_boot::{LoneBoot, powered_on_peer};
 use crate::mysql::admin::overview::{Access, FailedAction, Member, Overview, Takeover};
 use crate::mysql::score;
 
@@ -296,10 +296,11 @@ pub(super) fn restore_quorum(context: &ClusterContext, lone_boot: LoneBoot) -> S
         ([away], Some(votes)) if votes.expected == 2 => {
             let mut sentences = vec![help];
             sentences.extend(lone_boot.describe(&context.own_name, away));
-            let when = match lone_boot {
-                LoneBoot::Proven => "If no fence device reports that, and you have verified it",
-                _ => "If it is permanently lost",
-            };
+            let mut when = "If it is permanently lost";
+            if lone_boot == LoneBoot::Proven {
+                sentences.push(powered_on_peer(away));
+                when = "If no fence device reports it as off, and you have verified that it is";
+            }
             sentences.push(format!("{when}: baton confirm-off {away}"));
             sentences.join(" ")
         }

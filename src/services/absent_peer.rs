@@ -9,7 +9,7 @@ use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::fence_device::FenceDevice;
 use crate::health::fence_paths;
-use crate::mysql::admin::lone_boot::LoneBoot;
+use crate::mysql::admin::lone_boot::{LoneBoot, powered_on_peer};
 use crate::operations::loss::cancel_wait_for_all;
 use crate::output;
 
@@ -74,7 +74,8 @@ fn decide(status: &Status, resource: &str, own_name: &str) -> Option<(String, Bl
 
 /// A BMC has no power when its server has none, so the next device is asked if one does not answer.
 fn require_off(context: &ClusterContext, peer: &str) -> Result<()> {
-    let mut cause = "no fence device can report its power state".to_owned();
+    let confirm = format!("If you have verified that it is off: baton confirm-off {peer}");
+    let mut cause = format!("no fence device can report its power state. {confirm}");
     let mut reporting_off = Vec::new();
     for resource in fence_paths::devices_for(&context.configuration, peer) {
         let device = FenceDevice::of(&resource);
@@ -83,16 +84,14 @@ fn require_off(context: &ClusterContext, peer: &str) -> Result<()> {
         }
         match device.reports_off(peer) {
             Ok(true) => reporting_off.push(resource.id),
-            Ok(false) => cause = format!("{} reports it as powered on", resource.id),
-            Err(error) => cause = format!("{}: {error}", resource.id),
+            Ok(false) => cause = format!("{} reports it as powered on. {}", resource.id, powered_on_peer(peer)),
+            Err(error) => cause = format!("{}: {error}. {confirm}", resource.id),
         }
         if fence_paths::suffice(&context.configuration, peer, &reporting_off) {
             return Ok(());
         }
     }
-    Err(Error::State(format!(
-        "waiting for {peer}: {cause}. If you have verified that it is off: baton confirm-off {peer}"
-    )))
+    Err(Error::State(format!("waiting until {peer} joins or is off: {cause}")))
 }
 
 #[cfg(test)]

@@ -49,3 +49,12 @@ impl LoneBoot {
         })
     }
 }
+
+/// Why a node that was serving alone waits for a peer that has power, and how to end that. From here, a broken peer looks like
+/// one that serves by consent behind a broken link.
+pub(crate) fn powered_on_peer(peer: &str) -> String {
+    format!(
+        "While {peer} is powered on, as after fencing has rebooted it, it is not fenced again, because it may be serving. If it \
+         is not, power it off: stonith_admin --fence {peer}."
+    )
+}

@@ -5,7 +5,9 @@ use lab::family::{Words, both};
 
 use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{Answers, CaughtUp, NoFailover, Nobody, Off, PrimaryOn, Prints, Says};
-use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Measure, Pause, Resume, Sql, Steps, Write};
+use crate::script::Step::{
+    self, Baton, CleanUp, Cluster, Expect, Hit, Measure, Pause, Resume, Shell, Sql, Steps, Write,
+};
 use crate::script::Who::{self, Primary, Replica, Successor};
 
 const ROWS: Words = both("SELECT GROUP_CONCAT(id ORDER BY id) FROM app.branch");
@@ -171,6 +173,44 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             CleanUp,
             FENCED_NODES_REBOOT,
             Hit(Replica, PowerOn),
+        ],
+    },
+    Scenario {
+        name: "pair-survivor-has-broken-peer",
+        story: "the survivor reboots while its peer is on, but outside the cluster: it serves after the command that status names",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 90,
+        script: &[
+            Shell(Replica, both("systemctl disable corosync pacemaker")),
+            Hit(Replica, PowerOff),
+            SERVES_ALONE,
+            Hit(Primary, PowerOff),
+            Measure,
+            Hit(Primary, PowerOn),
+            Expect(Prints(
+                Primary,
+                "journalctl --unit baton-maintenance --lines 3",
+                &[
+                    both("reports it as powered on"),
+                    both("stonith_admin --fence {replica}"),
+                ],
+            )),
+            Expect(Prints(
+                Primary,
+                "baton status --json",
+                &[both("it may be serving"), both("stonith_admin --fence {replica}")],
+            )),
+            Expect(Nobody(3)),
+            Shell(Primary, both("stonith_admin --fence {replica}")),
+            Expect(PrimaryOn(Primary)),
+            Expect(Prints(Primary, "baton history 1 --json", &[both("\"proven\": true")])),
+            CleanUp,
+            Hit(Replica, PowerOn),
+            Expect(Prints(
+                Replica,
+                "systemctl enable --now corosync pacemaker",
+                &[both("exit status 0")],
+            )),
         ],
     },
 ];
