@@ -129,12 +129,12 @@ bench-failover: ## the part of `make bench` that fails over with a backlog, a sl
 	LAB_FLAVOUR=$$flavour LAB_SIZE=2 $(CLUSTER) sweep || failed=1; done; \
 	LAB_FLAVOUR=sid LAB_SIZE=2 $(CLUSTER) failover-cost crash-with-tail --repeat 50 && exit $$failed
 
-soak: ## inject FAULTS=25 random faults and as many admin commands, on 2 and 3 nodes of each server; keeps the lab if a guarantee is violated
+soak: ## inject FAULTS=25 random faults and as many admin commands, on 2 and 3 nodes of each server, or with FAULTS=0 only ordinary load for MINUTES=30; keeps the lab if a guarantee is violated
 	tests/setup demo
 	$(BUILD)
-	for flavour in $(FLAVOURS); do for size in $(or $(LAB_SIZE),$(if $(filter dual-primary,$(LAB_TOPOLOGY)),2,2 3)); do \
+	for flavour in $(FLAVOURS); do for size in $(or $(LAB_SIZE),$(if $(filter dual-primary,$(LAB_TOPOLOGY))$(filter 0,$(FAULTS)),2,2 3)); do \
 	LAB_FLAVOUR=$$flavour LAB_SIZE=$$size cargo test --quiet --test cluster -- soak --faults $(or $(FAULTS),25) \
-	$(SEED:%=--seed %) $(MEGABYTES:%=--megabytes %) $(ARGS) || exit; done; done
+	$(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEGABYTES:%=--megabytes %) $(ARGS) || exit; done; done
 
 # A cluster calls these programs at any moment, also while they are replaced. `install` alone removes a file and writes it
 # anew, so each gets a name that nobody calls and is renamed: $(call put,MODE,FILES,DIRECTORY), $(call link,NAME).

@@ -167,7 +167,7 @@ impl<'a> Fixture<'a> {
     }
 
     /// Compares all servers with each other, and with the production workload's ledger. The clients must be stopped.
-    fn check_data(&self, limit: Duration) -> Result<()> {
+    pub(crate) fn check_data(&self, limit: Duration) -> Result<()> {
         let Some(application) = &self.application else {
             return verify::catch_up(self.lab, Scope::Schema("app"), limit);
         };

@@ -16,6 +16,7 @@ mod failover_cost;
 mod fixture;
 mod ipv6;
 mod options;
+mod ordinary;
 mod prediction;
 mod production;
 mod report;
@@ -62,6 +63,10 @@ fn run(screen: &Screen, options: &Options) -> Result<bool> {
     let passed = match options.purpose {
         Purpose::Demo => demo::run(screen, &lab, options),
         Purpose::Bench => bench::run(screen, &lab, options),
+        Purpose::Soak if options.faults == 0 => {
+            let outcome = ordinary::run(screen, &lab, options);
+            outcome.inspect_err(|problem| screen.say(problem)).is_ok()
+        }
         Purpose::Soak => soak::run(screen, &lab, options),
         Purpose::Restores => {
             let outcome = restores::run(screen, &lab, options.workload(&lab), options.repeat);

@@ -62,9 +62,12 @@ pub(crate) struct Options {
     /// For bench: the timing profile
     #[arg(long, default_value = "fast")]
     pub(crate) timing: Timing,
-    /// For soak: the number of scenarios, and of commands
+    /// For soak: the number of scenarios, and of commands. With 0, the cluster gets ordinary load instead
     #[arg(long, default_value_t = 100)]
     pub(crate) faults: usize,
+    /// For soak without faults: how long new events begin
+    #[arg(long, default_value_t = 30)]
+    pub(crate) minutes: u64,
     /// For soak and production: repeats the data and the order of an earlier run
     #[arg(long, default_value_t = any_seed(), hide_default_value = true)]
     pub(crate) seed: u64,

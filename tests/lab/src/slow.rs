@@ -17,6 +17,8 @@ pub enum Slowness {
     Memory(u64),
     /// Writes per second.
     Disk(u32),
+    /// MiB written per second.
+    DiskRate(u64),
     /// This percentage of the packets is lost, in each direction.
     Loss(u32),
     /// Outgoing kilobits per second.
@@ -44,7 +46,8 @@ impl Slowness {
             }
             Slowness::Cpu(percent) => return limit_cpu(lab, node, Some(1000 * u64::from(percent))),
             Slowness::Memory(megabytes) => return limit_cache(lab, node, Some(megabytes << 20)),
-            Slowness::Disk(writes) => return limit_disk(lab, node, Some(writes.into())),
+            Slowness::Disk(writes) => return limit_disk(lab, node, "iops", Some(writes.into())),
+            Slowness::DiskRate(mib) => return limit_disk(lab, node, "bps", Some(mib << 20)),
         };
         lab.shell(node, &script).map(drop)
     }
@@ -58,7 +61,8 @@ impl Slowness {
             Slowness::Bandwidth(_) => "tc qdisc replace dev eth0 root noqueue",
             Slowness::Cpu(_) => return limit_cpu(lab, node, None),
             Slowness::Memory(_) => return limit_cache(lab, node, None),
-            Slowness::Disk(_) => return limit_disk(lab, node, None),
+            Slowness::Disk(_) => return limit_disk(lab, node, "iops", None),
+            Slowness::DiskRate(_) => return limit_disk(lab, node, "bps", None),
         };
         lab.shell(node, script).map(drop)
     }
@@ -108,7 +112,7 @@ fn limit_cache(lab: &Lab, node: Node, bytes: Option<u64>) -> Result<()> {
     write(&path.join(file), &or(bytes.map(|bytes| fixed + bytes), unlimited))
 }
 
-fn limit_disk(lab: &Lab, node: Node, writes: Option<u64>) -> Result<()> {
+fn limit_disk(lab: &Lab, node: Node, unit: &str, writes: Option<u64>) -> Result<()> {
     let data = std::fs::metadata(format!("/proc/{}/root/var/lib/mysql", lab.init(node)?));
     let device = data.map_err(|error| error.to_string())?.dev();
     let device = PathBuf::from(format!("/sys/dev/block/{}:{}", major(device), minor(device)));
@@ -119,12 +123,12 @@ fn limit_disk(lab: &Lab, node: Node, writes: Option<u64>) -> Result<()> {
     }))?;
     match group(lab, node, "blkio")? {
         Group::V1(path) => write(
-            &path.join("blkio.throttle.write_iops_device"),
+            &path.join(format!("blkio.throttle.write_{unit}_device")),
             &format!("{} {}", disk.trim(), or(writes, "0")),
         ),
         Group::V2(path) => write(
             &path.join("io.max"),
-            &format!("{} wiops={}", disk.trim(), or(writes, "max")),
+            &format!("{} w{unit}={}", disk.trim(), or(writes, "max")),
         ),
     }
 }
