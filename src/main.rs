@@ -25,6 +25,7 @@ mod fence_device;
 mod floating_ip;
 mod format;
 mod health;
+mod keys;
 mod mysql;
 mod ocf;
 mod operations;

@@ -12,6 +12,7 @@ use crate::cluster::store::encode;
 use crate::cluster::{Cluster, Tools};
 use crate::error::Result;
 use crate::format::{self, Defect};
+use crate::keys;
 use crate::ocf::env::Env;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
@@ -66,7 +67,7 @@ impl Store {
     }
 
     fn attribute(&self) -> String {
-        format!("baton-{}-alerts", self.resource)
+        keys::ALERTS.name(&self.resource)
     }
 
     fn cluster(&self) -> Cluster {

@@ -11,6 +11,7 @@ pub(crate) mod corosync;
 pub(crate) mod crm;
 mod failures;
 pub(crate) mod fencing;
+pub(crate) mod key;
 mod ordering;
 pub(crate) mod preference;
 mod published;

@@ -11,11 +11,6 @@ use crate::error::{Error, Result};
 use crate::format::{self, Defect};
 use crate::sys::files;
 
-/// The name of a resource's cluster option or private node attribute.
-pub(crate) fn key(resource: &str, name: &str) -> String {
-    format!("baton-{resource}-{name}")
-}
-
 impl Configuration {
     /// None if the option is not set.
     pub(crate) fn stored<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>> {
@@ -23,12 +18,6 @@ impl Configuration {
         format::value(text)
             .map(Some)
             .map_err(|defect| unreadable_option(name, text, &defect))
-    }
-
-    /// Empty if the option is not set.
-    pub(crate) fn stored_list<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<T>> {
-        let text = self.option(name).unwrap_or("[]");
-        format::list(text).map_err(|defect| unreadable_option(name, text, &defect))
     }
 }
 

@@ -6,10 +6,11 @@ use crate::cluster::fencing;
 use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::fence_device::FenceDevice;
+use crate::keys;
 
 /// The node attribute with the IDs of the devices that fail on a node, separated by spaces.
 pub(crate) fn attribute(context: &ClusterContext) -> String {
-    format!("baton-{}-failing-fence-devices", context.resource.id)
+    keys::FAILING_FENCE_DEVICES.name(&context.resource.id)
 }
 
 pub(crate) fn failing_on<'a>(context: &'a ClusterContext, node: &str) -> Vec<&'a str> {

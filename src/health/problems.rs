@@ -7,6 +7,7 @@ use crate::cluster::status::{FenceResult, Node, Status};
 use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::context::ClusterContext;
+use crate::keys;
 use crate::mysql::admin::overview::Overview;
 use crate::mysql::records::stored;
 
@@ -212,7 +213,7 @@ pub(crate) fn unreadable_state(context: &ClusterContext) -> Option<Problem> {
 
 /// The option of the cluster with the number of the epoch whose loss is accepted.
 pub(crate) fn accept_loss_option(context: &ClusterContext) -> String {
-    format!("baton-{}-accept-loss", context.resource.id)
+    keys::ACCEPTED_LOSS.name(&context.resource.id)
 }
 
 /// The command that takes a consent back.

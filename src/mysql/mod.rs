@@ -22,11 +22,13 @@ mod parser_tests;
 pub(crate) mod rebuild;
 pub(crate) mod records;
 pub(crate) mod server;
-mod state;
+mod side_jobs;
+pub(crate) mod state;
 pub(crate) mod verify;
 
-pub(crate) use agent::host::{directory as state_directory, report_attribute};
+pub(crate) use agent::background::job::{Failure as StartFailure, Job};
 pub(crate) use config::{MAX_ACK_LATENCY, MAX_PROBE_LATENCY, SELF_HEAL, heals_itself};
+pub(crate) use decide::connectivity::Connectivity;
 pub(crate) use decide::score;
 pub(crate) use decide::slowness::LONGEST_PAUSE;
 
@@ -35,16 +37,18 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
+use crate::cluster::key::state_directory;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::ocf::env::Context;
 use crate::ocf::notify::Moment;
 use crate::ocf::params::Strictness;
 use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
-use agent::host::{self, Host};
-use agent::{actions, background, readings, upgrade, watcher};
+use agent::host::Host;
+use agent::{actions, background, connectivity, events, failure, history, hooks, locks, readings, upgrade, watcher};
 use config::Config;
-use node::ClusterState;
-use state::{FailedAction, Role};
+use node::{ClusterState, StoredState};
+use state::FailedAction;
 
 pub(crate) const AGENT: Agent = Agent {
     name: "mysql",
@@ -90,7 +94,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         return actions::validate::run(context, &config);
     }
     let host = Host::open(context, &config, patience(action, &config))?;
-    let _lock = host.share_action_lock();
+    let _lock = locks::share_for_action(context);
     if let Some(outcome) = background::intercept(action, &host)? {
         return Ok(outcome);
     }
@@ -101,23 +105,29 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     match action {
         Action::Start => {
             let result = start(context, &config, &host);
-            host.note_result(FailedAction::Start, &result);
+            failure::note_result(&resource, FailedAction::Start, &result);
             result
         }
-        Action::Monitor => monitor(context, &config, &host),
+        Action::Monitor => side_jobs::around(&resource, || actions::unreadable::monitor(&host)),
         Action::Promote => {
-            let _lock = host.lock(host::locks::Guarded::Role)?;
+            let _lock = locks::take(context, keys::ROLE_LOCK)?;
             best_effort(
                 "add a lost primary's promotion to the history",
-                host.note_lost_primary(),
+                history::note_lost_primary(&resource),
             );
-            let result = host.with_promotion_hook(|| actions::unreadable::promote(&host));
+            let result = hooks::around_promotion(&resource, || actions::unreadable::promote(&host));
             if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
                 best_effort("remember that the CIB is current", host.note_current_cib());
-                best_effort("remember the promotion for the history", host.mark_promoted());
-                best_effort("tell the connectivity check", host.keep_role_until_reconnected());
+                best_effort(
+                    "remember the promotion for the history",
+                    history::mark_promoted(&resource),
+                );
+                best_effort(
+                    "tell the connectivity check",
+                    connectivity::keep_role_until_reconnected(&resource),
+                );
             }
-            host.note_result(FailedAction::Promote, &result);
+            failure::note_result(&resource, FailedAction::Promote, &result);
             result
         }
         Action::Demote => demote(&host),
@@ -129,8 +139,10 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
             }
             let outcome = actions::unreadable::notify(&host);
             match context.notify.moment {
-                Some(Moment::PostPromote) => host.run_due_hook(),
-                Some(Moment::PreStart) => best_effort("add the promotion to the history", host.note_if_complete()),
+                Some(Moment::PostPromote) => hooks::run_due(&resource),
+                Some(Moment::PreStart) => {
+                    best_effort("add the promotion to the history", history::note_if_complete(&resource))
+                }
                 _ => {}
             }
             outcome
@@ -142,18 +154,22 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
 
 /// For `baton maintain`, while Pacemaker runs no monitor.
 pub(crate) fn release_stalled_commits(resource: &Resource, node: &str) -> Result<()> {
-    let (context, config) = config::of(resource, node, host::locks::STAND_IN_TIMEOUT)?;
+    let (context, config) = config::of(resource, node, locks::STAND_IN_TIMEOUT)?;
     let host = Host::open(&context, &config, patience(Action::Monitor, &config))?;
-    let Some(_lock) = host.try_lock(host::locks::Guarded::Actions)? else {
+    let Some(_lock) = locks::try_take(&context, keys::ACTIONS_LOCK)? else {
         return Ok(());
     };
     agent::replication::ackers::check_in_maintenance(&host.resource())
 }
 
 fn demote(host: &Host<'_>) -> Result<Outcome> {
-    let outcome = host.with_demotion_hooks(|| actions::demote::run(&host.resource()))?;
-    best_effort("add the last promotion to the history", host.note_short_epoch());
-    best_effort("record the status of the events", host.record_events().map(drop));
+    let resource = host.resource();
+    let outcome = hooks::around_demotion(&resource, || actions::demote::run(&resource))?;
+    best_effort(
+        "add the last promotion to the history",
+        history::note_short_epoch(&resource),
+    );
+    best_effort("record the status of the events", events::record(&resource).map(drop));
     Ok(outcome)
 }
 
@@ -170,54 +186,10 @@ fn start(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome>
     Ok(outcome)
 }
 
-fn monitor(context: &Context, config: &Config, host: &Host<'_>) -> Result<Outcome> {
-    // Commands on other nodes reach this agent through a probe.
-    if context.probe && context.promotable {
-        best_effort("answer a request for a copy", rebuild::give::answer(context));
-        best_effort("answer a request for a check", admin::options::answer(context, config));
-    }
-    if !context.probe {
-        best_effort("check the latency", host.check_latency());
-        best_effort("run the connectivity check", host.check_connectivity());
-    }
-    let outcome = actions::unreadable::monitor(host);
-    best_effort("check whether the CIB is current", host.unseen_nodes().map(drop));
-    best_effort("add the last promotion to the history", host.note_promotion());
-    if !context.probe {
-        best_effort("publish this node's health for crm_mon", host.show_health());
-        best_effort("withdraw an old failure", host.expire_failure());
-        let role = match outcome.as_ref().map(|outcome| outcome.code) {
-            Ok(OcfCode::RunningPromoted) => Some(Role::Primary),
-            Ok(OcfCode::Success) => Some(Role::Replica),
-            _ => None,
-        };
-        if role == Some(Role::Primary) {
-            best_effort("outrank the CIBs of absent nodes", host.outrank_absent_cibs());
-            host.run_due_hook();
-        }
-        if role == Some(Role::Replica) {
-            best_effort("correct the history", host.retract_proof_of_other_branch());
-        }
-        if let Some(role) = role {
-            best_effort("publish this node's notices", host.update_notices(role));
-        }
-    }
-    // A failure must be reported without delay.
-    let works = |outcome: &Outcome| matches!(outcome.code, OcfCode::Success | OcfCode::RunningPromoted);
-    if !context.probe && outcome.as_ref().is_ok_and(works) {
-        best_effort("start the crash watcher", watcher::ensure(context, config));
-        best_effort("reopen rotated logs", server::rotation::reopen_rotated_logs(config));
-    }
-    if let Err(error) = host.start_automatic_rebuild() {
-        log::warning(&format!("cannot start the automatic rebuild of this node: {error}"));
-    }
-    outcome
-}
-
-/// For work that must not change the result of an action.
+/// For work that must not change the result of an action. `side_jobs.rs` has the work that each monitor repeats.
 fn best_effort(purpose: &str, result: Result<()>) {
     if let Err(error) = result {
-        log::debug(&format!("cannot {purpose}: {error}"));
+        log::info(&format!("cannot {purpose}: {error}"));
     }
 }
 
@@ -238,7 +210,7 @@ fn foreign(action: Action, context: &Context) -> Result<Option<Outcome>> {
         return Ok(None);
     };
     // A corrupt owner file names no resource, and must not hide this resource's server.
-    if owner.is_empty() || !host::directory(&owner).is_dir() {
+    if owner.is_empty() || !state_directory(&owner).is_dir() {
         return Ok(None);
     }
     let shown = datadir.display();

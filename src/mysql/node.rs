@@ -3,19 +3,22 @@
 //! `host/` is the real node. The simulator in `tests/simulator/` implements the same traits, so it runs the real actions.
 //! Nothing here decides anything.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::config::credentials::Login;
-use super::decide::connectivity::Connectivity;
-use super::decide::slowness::Fallback;
 use super::decide::start::Recovery;
 use super::gtid::Position;
 use super::state::{
-    AckerStatus, ApplierWork, Condition, Disk, Epoch, Liveness, LogEnd, PositionReport, Record, Seen, Server,
+    AckerStatus, ApplierWork, Condition, Disk, Epoch, Liveness, LogEnd, PositionReport, Probe, Record, Seen, Server,
 };
 use crate::cluster::Running;
+use crate::cluster::configuration::Configuration;
+use crate::cluster::key::{Attribute, Format};
 use crate::error::Result;
+use crate::sys::script;
 
 /// The database server on this node: its process, its data, its replication.
 pub(crate) trait LocalServer {
@@ -38,8 +41,6 @@ pub(crate) trait LocalServer {
     fn report_backlog(&self, server: &Server);
     /// Gives the scheduled events the status that they had on the last primary. A failure is only logged.
     fn restore_events(&self);
-    /// Runs the pre-promote hook for the promotion that would end this epoch. Returns the reason of a veto.
-    fn veto(&self, ended: Option<&Epoch>) -> Option<String>;
     /// Connects as the administrator. Every answer must come before the action's deadline.
     fn connect(&self) -> Result<Box<dyn Database>>;
 
@@ -80,16 +81,6 @@ pub(crate) trait ClusterState {
     fn ask(&self, node: &str, limit: Duration) -> Result<Server>;
     /// Where servers of this resource run; none where this part of the cluster has no quorum.
     fn running(&self) -> Result<Option<Running>>;
-    /// Whether this node reaches the clients' network, as of its last monitor.
-    fn connectivity(&self) -> Connectivity;
-    /// How the nodes' speed affects this primary's fallback to asynchronous replication.
-    fn fallback(&self, epoch: &Epoch) -> Fallback;
-    /// Judges the nodes' speed again if this monitor has taken long, as it does beside slow commits.
-    fn refresh_latency(&self) {}
-
-    /// The nodes whose last monitor found hardly any free disk space.
-    fn nodes_short_of_space(&self) -> Result<BTreeSet<String>>;
-
     /// The last epoch; none when nobody was promoted yet, and without a cluster.
     fn epoch(&self) -> Result<Option<Epoch>>;
     /// The absent nodes that may have a newer CIB than this one. Empty if this node's is known to be current.
@@ -110,24 +101,94 @@ pub(crate) trait ClusterState {
 
     /// Sets the promotion score; none: this node must not be promoted. Returns whether Pacemaker was told something new.
     fn set_score(&self, score: Option<u32>) -> Result<bool>;
+    /// Whether this node's agent has recently ruled out its promotion, as a monitor does that finds a failure.
+    fn has_withdrawn_score(&self) -> bool;
     /// Whether applications may read here.
     fn set_readable(&self, readable: bool) -> Result<()>;
     /// What is wrong on this node, for the administrator's commands; none: nothing.
     fn publish_condition(&self, condition: Option<&Condition>) -> Result<()>;
+    /// What this action has published.
+    fn published_condition(&self) -> Option<Condition>;
+    /// Makes `crm_mon` show this node's health as yellow, or no longer.
+    fn set_unwell(&self, is_unwell: bool) -> Result<()>;
+
+    fn configuration(&self) -> Result<Configuration>;
+    /// For after a promotion, which makes this node's CIB the current one.
+    fn note_current_cib(&self) -> Result<()>;
+    /// Makes this CIB prevail over those of the nodes that are away.
+    fn outrank_absent_cibs(&self) -> Result<()>;
+    /// After how long Corosync declares a silent node lost.
+    fn node_timeout(&self) -> Option<Duration>;
+
+    // These take the ID of a key. Features use the typed functions of `agent/stored.rs`.
+    fn option(&self, id: &str) -> Result<Option<String>>;
+    fn set_option(&self, id: &str, text: &str) -> Result<()>;
+    /// By node.
+    fn attributes(&self, id: &str) -> Result<Vec<(String, String)>>;
+    fn publish(&self, id: &str, text: Option<&str>) -> Result<()>;
+    fn withdraw(&self, id: &str) -> Result<()>;
+}
+
+/// The machine around the server.
+pub(crate) trait Machine {
+    fn uptime(&self) -> Duration;
+    /// The watcher's recent probes, oldest first.
+    fn probes(&self) -> Vec<Probe>;
+    /// Whether a backup program, or a backup, restore or rebuild of baton's, competes with the server.
+    fn runs_background_work(&self) -> bool;
+    /// Takes a second if the address is silent.
+    fn ping(&self, ip: IpAddr) -> Result<bool>;
+    /// The IP address at which the other nodes reach this one; empty if it is unknown.
+    fn own_address(&self) -> String;
+    fn run_script(&self, path: &Path, variables: &[(&'static str, String)], limit: Duration) -> script::Report;
+    /// Changes when the script does.
+    fn script_revision(&self, path: &Path) -> Option<String>;
+    /// The end of a log file.
+    fn tail(&self, path: &Path, bytes: u64) -> Result<String>;
+}
+
+/// Stored state as such: its migration, and what is unreadable.
+pub(crate) trait StoredState {
+    /// Fails if the node's record is unreadable.
+    fn check_record(&self) -> Result<()>;
+    /// Brings the record's files up to date before an action. In the usual case this only reads them.
+    fn prepare_record(&self) -> Result<()>;
+    /// Renames the unreadable record and returns its new path. The next action adopts the interim record.
+    fn set_record_aside(&self) -> Result<PathBuf>;
+    /// Reads the options that a promotion needs with one query, because each query delays the failover. If that fails, they are
+    /// read one by one.
+    fn prefetch_for_promotion(&self);
+    fn saw_unreadable_epoch(&self) -> bool;
+    /// By node. An unreadable value counts as absent, so it proves nothing. It is kept for `baton repair`.
+    fn checked_attributes<F: Format>(&self, key: Attribute<F>) -> Result<Vec<(String, F::Value)>>;
+    /// Those among the attributes that were read so far.
+    fn unreadable_attributes(&self) -> Vec<UnreadableAttribute>;
+    /// What the last monitor of every node found wrong, and which of its attributes are unreadable.
+    fn conditions(&self) -> Result<BTreeMap<String, Condition>>;
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct UnreadableAttribute {
+    pub(crate) node: String,
+    pub(crate) id: &'static str,
+    pub(crate) name: String,
+    pub(crate) content: String,
+    pub(crate) problem: String,
 }
 
 /// What outlives a process on this node, and its clock.
 pub(crate) trait Store {
     fn record(&self) -> Result<Record>;
     fn store_record(&self, record: &Record) -> Result<()>;
-    /// Since when `what` has had this value, over all actions that asked.
-    fn unchanged_for(&self, what: &str, value: &str) -> Result<Duration>;
-    /// True once in each period: for what need not be compared each time.
-    fn is_time_to_compare(&self, period: Duration) -> Result<bool>;
-    /// Notes on which nodes Pacemaker is about to stop the server.
-    fn announce_stops(&self, nodes: &[String]) -> Result<()>;
-    /// Those nodes, for a few seconds: Pacemaker does not tell when it gives up a stop.
-    fn announced_stops(&self) -> Result<BTreeSet<String>>;
+
+    // These take the ID of a key. Features use the typed functions of `agent/stored.rs`.
+    fn read_mark(&self, id: &str) -> Result<Option<String>>;
+    fn write_mark(&self, id: &str, text: &str) -> Result<()>;
+    fn remove_mark(&self, id: &str) -> Result<()>;
+    fn mark_age(&self, id: &str) -> Option<Duration>;
+    /// Writes the mark unless it has this text, and returns its age.
+    fn unchanged_for(&self, id: &str, text: &str) -> Result<Duration>;
+
     /// Identifies this boot of the machine.
     fn boot_id(&self) -> Result<String>;
     /// Waits, at most until the action's deadline.

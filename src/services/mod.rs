@@ -1,7 +1,7 @@
 //! The resident processes: [`observer`] is `baton observe`, and [`maintenance`] is `baton maintain`, which runs the other modules.
 
 mod absent_peer;
-mod backup;
+pub(crate) mod backup;
 mod context_cache;
 mod fallback;
 mod fence_check;

@@ -6,8 +6,8 @@ use crate::cluster::store::encode;
 use crate::cluster::{Cluster, Tools};
 use crate::context::{self, COMMAND_TIMEOUT, ClusterContext, STATUS_TIMEOUT};
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::admin::overview::NodeReport;
-use crate::mysql::report_attribute;
 use crate::ocf::env::Env;
 use crate::sys::deadline::Deadline;
 
@@ -32,7 +32,7 @@ impl Publisher {
             &context.resource.id,
             context.tools.with(Deadline::after(COMMAND_TIMEOUT)),
         );
-        Cluster::outside_action(tools, id, &context.own_name).set_private(&report_attribute(id), &encode(report)?)?;
+        Cluster::outside_action(tools, id, &context.own_name).set_private(&keys::REPORT.name(id), &encode(report)?)?;
         self.last = Some((report.clone(), Deadline::after(REPEAT_INTERVAL)));
         Ok(())
     }
@@ -42,7 +42,7 @@ impl Publisher {
 pub(crate) fn withdraw() -> Result<()> {
     for id in context::database_names(STATUS_TIMEOUT) {
         let tools = Tools::new(Env::from_process().sbin_dir(), Deadline::after(STATUS_TIMEOUT));
-        Cluster::outside_action(tools, &id, "").delete_private(&report_attribute(&id))?;
+        Cluster::outside_action(tools, &id, "").delete_private(&keys::REPORT.name(&id))?;
     }
     Ok(())
 }

@@ -99,6 +99,17 @@ pub(crate) fn remove(path: &Path) -> Result<()> {
     }
 }
 
+/// For the output of a process that nobody reads.
+pub(crate) fn null() -> Result<File> {
+    let file = File::options().write(true).open("/dev/null");
+    file.map_err(|error| Error::file("cannot open", "/dev/null", error))
+}
+
+/// How long ago the file was written; none if it does not exist.
+pub(crate) fn age(path: &Path) -> Option<std::time::Duration> {
+    path.metadata().ok()?.modified().ok()?.elapsed().ok()
+}
+
 /// How many free bytes the file system of this path has for accounts other than root.
 pub(crate) fn free_space(path: &Path) -> Result<u64> {
     let system = statvfs(path).map_err(|errno| Error::file("cannot get the free space", path, errno.into()))?;

@@ -43,6 +43,18 @@ impl Process {
     }
 }
 
+/// The user time of all processes. In a container, the control groups show that container alone.
+pub(crate) fn machine_user_ms() -> u64 {
+    let counter = |path: &str, name: &str| {
+        let text = std::fs::read_to_string(path).ok()?;
+        Some(column(text.lines().find(|line| line.starts_with(name))?, 1))
+    };
+    if let Some(micros) = counter("/sys/fs/cgroup/cpu.stat", "user_usec ") {
+        return micros / 1000;
+    }
+    10 * counter("/sys/fs/cgroup/cpuacct/cpuacct.stat", "user ").unwrap_or_default()
+}
+
 /// Received and sent on all interfaces except the loopback.
 pub(crate) fn network_bytes() -> u64 {
     let table = std::fs::read_to_string("/proc/net/dev").unwrap_or_default();

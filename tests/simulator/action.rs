@@ -200,7 +200,7 @@ fn perform(stage: &Rc<Stage>, order: &Order, settings: Settings, instances: usiz
     let prepared = prepared(stage.node, order, settings, instances);
     let node = FakeNode {
         stage: Rc::clone(stage),
-        stops: RefCell::default(),
+        marks: RefCell::default(),
     };
     let resource = Resource {
         context: &prepared.0,
@@ -208,6 +208,8 @@ fn perform(stage: &Rc<Stage>, order: &Order, settings: Settings, instances: usiz
         server: &node,
         cluster: &node,
         store: &node,
+        machine: &node,
+        blocker: None,
     };
     if settings.mode == Mode::DualPrimary {
         return pair_node::perform(resource, &node, order.operation);
@@ -294,6 +296,14 @@ fn environment(node: usize, order: &Order, settings: Settings, instances: usize)
         // No exploration takes a day.
         meta("timeout", "86400000"),
     ];
+    if settings.reacts_to_slowness {
+        for limit in [config::MAX_ACK_LATENCY, config::MAX_PROBE_LATENCY] {
+            pairs.push((
+                format!("OCF_RESKEY_{}", limit.name),
+                format!("{}ms", limit.recommended.as_millis()),
+            ));
+        }
+    }
     if order.operation == Operation::Monitor {
         pairs.push(meta("interval", "1000"));
         return pairs;

@@ -11,9 +11,9 @@ use super::reply::Fault;
 use super::words;
 use super::world::{NAMES, World, node_named};
 use crate::cluster::Running;
-use crate::error::Result;
-use crate::mysql::decide::connectivity::Connectivity;
-use crate::mysql::decide::slowness::Fallback;
+use crate::cluster::configuration::Configuration;
+use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::node::ClusterState;
 use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Server};
 
@@ -165,17 +165,60 @@ impl ClusterState for FakeNode {
         self.own("set readable", |_, _| Ok(()))
     }
 
-    fn nodes_short_of_space(&self) -> Result<std::collections::BTreeSet<String>> {
-        Ok([].into())
+    fn has_withdrawn_score(&self) -> bool {
+        let has_none = self.own("score", |world, node| {
+            Ok(world.machines[node].attributes.score.is_none())
+        });
+        has_none.unwrap_or(false)
     }
 
-    /// A forced fallback takes the same steps as one after a stall.
-    fn fallback(&self, _: &Epoch) -> Fallback {
-        Fallback::Usual
+    fn attributes(&self, id: &str) -> Result<Vec<(String, String)>> {
+        if id == keys::LATENCY.id {
+            return self.latencies();
+        }
+        Ok(Vec::new())
     }
 
-    fn connectivity(&self) -> Connectivity {
-        Connectivity::Stable
+    // Only the monitor's side jobs use the rest, and no decision depends on it.
+
+    fn published_condition(&self) -> Option<Condition> {
+        None
+    }
+
+    fn set_unwell(&self, _is_unwell: bool) -> Result<()> {
+        Ok(())
+    }
+
+    fn configuration(&self) -> Result<Configuration> {
+        Err(Error::State("the CIB is not simulated".to_owned()))
+    }
+
+    fn note_current_cib(&self) -> Result<()> {
+        Ok(())
+    }
+
+    fn outrank_absent_cibs(&self) -> Result<()> {
+        Ok(())
+    }
+
+    fn node_timeout(&self) -> Option<Duration> {
+        None
+    }
+
+    fn option(&self, _id: &str) -> Result<Option<String>> {
+        Ok(None)
+    }
+
+    fn set_option(&self, _id: &str, _text: &str) -> Result<()> {
+        Ok(())
+    }
+
+    fn publish(&self, _id: &str, _text: Option<&str>) -> Result<()> {
+        Ok(())
+    }
+
+    fn withdraw(&self, _id: &str) -> Result<()> {
+        Ok(())
     }
 
     /// People read it.

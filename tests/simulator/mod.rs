@@ -21,6 +21,7 @@ mod reply;
 mod scenario;
 mod scenarios;
 mod server;
+mod slow;
 mod stage;
 mod words;
 mod world;

@@ -1,7 +1,9 @@
 //! The fake node: the server and the memory that the real actions work with.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -13,16 +15,17 @@ use super::stage::{Kind, Stage};
 use super::words;
 use super::world::{World, node_named};
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::gtid::Position;
-use crate::mysql::node::{BackupNote, Database, LocalServer, Store};
-use crate::mysql::state::{Answer, Disk, Liveness, LogEnd, Record, Seen, Server};
-use crate::sys::process;
+use crate::mysql::node::{BackupNote, Database, LocalServer, Machine, Store};
+use crate::mysql::state::{Answer, Disk, Liveness, LogEnd, Probe, Record, Seen, Server};
+use crate::sys::{process, script};
 
 pub(super) struct FakeNode {
     pub(super) stage: Rc<Stage>,
-    /// Lasts for one action only, since nothing may depend on when an announcement expires.
-    pub(super) stops: RefCell<BTreeSet<String>>,
+    /// They last for one action only, since nothing may depend on when one expires.
+    pub(super) marks: RefCell<BTreeMap<String, String>>,
 }
 
 impl FakeNode {
@@ -131,10 +134,6 @@ impl LocalServer for FakeNode {
     }
 
     fn report_backlog(&self, _server: &Server) {}
-
-    fn veto(&self, _: Option<&crate::mysql::state::Epoch>) -> Option<String> {
-        None
-    }
 
     fn restore_events(&self) {}
 
@@ -271,14 +270,14 @@ impl Store for FakeNode {
     /// Monitors are as far apart as an exploration wants them: where too few replicas are connected, commits may always have
     /// waited for too long; else an acknowledgement is on its way, or lost. Appliers work.
     fn unchanged_for(&self, what: &str, so: &str) -> Result<Duration> {
-        if what == "blocks-peer" {
+        if what == keys::BLOCKS_PEER.id {
             return self.blocks_peer_for(so == "true");
         }
         // A simulated statement ends with its action.
-        if what == "restarts-receiver" {
+        if what == keys::RESTARTS_RECEIVER.id {
             return Ok(Duration::MAX);
         }
-        if what != "waiting" || so.is_empty() {
+        if what != keys::WAITING.id || so.is_empty() {
             return Ok(Duration::ZERO);
         }
         let too_few = self.own("too few replicas", |world, node| {
@@ -292,18 +291,26 @@ impl Store for FakeNode {
         })
     }
 
-    /// It happens where there is another reason to look, too: one is enough to explore.
-    fn is_time_to_compare(&self, _period: Duration) -> Result<bool> {
-        Ok(false)
+    fn read_mark(&self, id: &str) -> Result<Option<String>> {
+        if id == keys::SPEED_MEMORY.id {
+            return self.speed_memory().map(Some);
+        }
+        Ok(self.marks.borrow().get(id).cloned())
     }
 
-    fn announce_stops(&self, nodes: &[String]) -> Result<()> {
-        self.stops.replace(nodes.iter().cloned().collect());
+    fn write_mark(&self, id: &str, text: &str) -> Result<()> {
+        self.marks.borrow_mut().insert(id.to_owned(), text.to_owned());
         Ok(())
     }
 
-    fn announced_stops(&self) -> Result<BTreeSet<String>> {
-        Ok(self.stops.borrow().clone())
+    fn remove_mark(&self, id: &str) -> Result<()> {
+        self.marks.borrow_mut().remove(id);
+        Ok(())
+    }
+
+    /// So no periodic comparison is due. One also happens where there is another reason to look, which is enough to explore.
+    fn mark_age(&self, _id: &str) -> Option<Duration> {
+        Some(Duration::ZERO)
     }
 
     /// Fakes write through: it makes no difference whether a machine ends or a server.
@@ -313,5 +320,40 @@ impl Store for FakeNode {
 
     fn pause(&self, _duration: Duration) -> Result<()> {
         self.stage.pause()
+    }
+}
+
+/// No hook and no connectivity check is configured.
+impl Machine for FakeNode {
+    fn uptime(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn probes(&self) -> Vec<Probe> {
+        self.recent_probes()
+    }
+
+    fn runs_background_work(&self) -> bool {
+        false
+    }
+
+    fn ping(&self, _ip: IpAddr) -> Result<bool> {
+        Ok(true)
+    }
+
+    fn own_address(&self) -> String {
+        String::new()
+    }
+
+    fn run_script(&self, path: &Path, _: &[(&'static str, String)], _limit: Duration) -> script::Report {
+        panic!("{} is not simulated", path.display())
+    }
+
+    fn script_revision(&self, _path: &Path) -> Option<String> {
+        None
+    }
+
+    fn tail(&self, _path: &Path, _bytes: u64) -> Result<String> {
+        Ok(String::new())
     }
 }

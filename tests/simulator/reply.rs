@@ -97,4 +97,6 @@ told! {
     Running(Option<Running>),
     Number(Option<u64>),
     Peer(PeerNode),
+    Text(String),
+    Attributes(Vec<(String, String)>),
 }

@@ -29,6 +29,8 @@ pub(super) struct Settings {
     pub(super) most: usize,
     /// Whether an exploration forces the quorum of a node that boots alone, accepts losses, and lets either CIB win.
     pub(super) lone_boots: bool,
+    /// Whether `max_ack_latency` and `max_probe_latency` are set.
+    pub(super) reacts_to_slowness: bool,
 }
 
 impl Default for Settings {
@@ -38,6 +40,7 @@ impl Default for Settings {
             loss: "never",
             most: 1,
             lone_boots: false,
+            reacts_to_slowness: false,
         }
     }
 }
@@ -90,6 +93,8 @@ pub(super) struct Machine {
     /// it is certain to have all of that again only once it has received this. None: it never lost anything.
     pub(super) owes: Option<BTreeSet<char>>,
     pub(super) pair: PairState,
+    /// It answers, but slowly.
+    pub(super) is_slow: bool,
 }
 
 /// From what a node is cut off, with its power on.
@@ -146,6 +151,7 @@ impl World {
                 received: BTreeSet::new(),
                 owes: None,
                 pair: PairState::default(),
+                is_slow: false,
             })
         };
         World {

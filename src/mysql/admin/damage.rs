@@ -11,7 +11,7 @@ use super::evidence::{self, Evidence, Finding, QUERY_TIMEOUT, TABLE_FILES};
 use super::suspect::Suspect;
 use crate::cluster::store;
 use crate::error::Result;
-use crate::mysql::agent::host::directory;
+use crate::keys;
 use crate::mysql::config::Config;
 use crate::mysql::server::dialect::table::check;
 use crate::mysql::server::dialect::table::checksum::TableName;
@@ -28,7 +28,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 const CHECK_INTERVAL: Duration = Duration::from_secs(3600);
 
 #[derive(Serialize, Deserialize)]
-struct Noted {
+pub(crate) struct Noted {
     damage: FileDamage,
     /// The table's files, as `schema/table`.
     stem: Option<String>,
@@ -38,7 +38,7 @@ struct Noted {
 }
 
 fn path(resource: &str) -> PathBuf {
-    directory(resource).join("damage.json")
+    keys::DAMAGE.path(resource)
 }
 
 pub(crate) fn is_noted(resource: &str) -> bool {

@@ -8,13 +8,15 @@ use super::lone_boot::LoneBoot;
 use super::overview::{Access, Member, Overview};
 use crate::cluster::Tools;
 use crate::cluster::configuration::{Configuration, Resource};
+use crate::cluster::key::{self, Format};
 use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::agent::host::Host;
 use crate::mysql::config::{self, Config};
 use crate::mysql::decide::reason::Reason;
-use crate::mysql::node::ClusterState;
+use crate::mysql::node::{ClusterState, StoredState};
 use crate::mysql::records::{backup_state, stored, work};
 use crate::mysql::server::observe;
 use crate::mysql::state::{
@@ -132,8 +134,8 @@ fn reports(resource: &Resource, own_name: &str, context: &Context, config: &Conf
     let (((statuses, latencies), (backlogs, of_services)), ((conditions, work), (failures, notices))) = both(
         || {
             both(
-                || both(|| host()?.acker_statuses(), || read(host()?, Host::latencies)),
-                || both(|| read(host()?, Host::backlogs), || read(host()?, Host::node_reports)),
+                || both(|| host()?.acker_statuses(), || read(host()?, keys::LATENCY)),
+                || both(|| read(host()?, keys::BACKLOG), || read(host()?, keys::REPORT)),
             )
         },
         || {
@@ -144,7 +146,7 @@ fn reports(resource: &Resource, own_name: &str, context: &Context, config: &Conf
                         || work::running(&tools, &resource.id, own_name),
                     )
                 },
-                || both(|| read(host()?, Host::failures), || read(host()?, Host::notices)),
+                || both(|| read(host()?, keys::FAILURE), || read(host()?, keys::NOTICES)),
             )
         },
     );
@@ -175,8 +177,8 @@ impl<T> Attribute<T> {
     }
 }
 
-fn read<'a, T>(host: Host<'a>, query: fn(&Host<'a>) -> Result<BTreeMap<String, T>>) -> Result<Attribute<T>> {
-    let values = query(&host)?;
+fn read<F: Format>(host: Host<'_>, key: key::Attribute<F>) -> Result<Attribute<F::Value>> {
+    let values = host.checked_attributes(key)?.into_iter().collect();
     let defects = host.unreadable_attributes().into_iter();
     Ok(Attribute {
         values,

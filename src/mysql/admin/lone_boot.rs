@@ -3,6 +3,7 @@
 use crate::mysql::agent::host::Host;
 use crate::mysql::config::{Config, Loss};
 use crate::mysql::decide::completeness::is_sole_survivor;
+use crate::mysql::node::StoredState;
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::state::Epoch;
 use crate::ocf::env::Context;

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::Cluster;
 use crate::cluster::configuration::Resource;
-use crate::cluster::store::key;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::config::{self, Config};
 use crate::mysql::server::dialect::{self, Family};
 use crate::mysql::server::{connect, daemon};
@@ -17,8 +17,6 @@ use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
 const HELP: &[&str] = &["--help", "--verbose"];
-const REQUEST: &str = "check-options";
-const REPLY: &str = "checked-options";
 /// For the server binary, which usually needs 0.1 s, where the caller can do without the result.
 pub(super) const QUICK_LIMIT: Duration = Duration::from_secs(5);
 /// Setup cannot, and the machine may be very busy.
@@ -28,7 +26,7 @@ const REPLY_WITHIN: Duration = Duration::from_secs(15);
 const STEP: Duration = Duration::from_millis(100);
 
 #[derive(Serialize, Deserialize)]
-struct Reply {
+pub(crate) struct Reply {
     request: String,
     rejection: Option<String>,
 }
@@ -112,26 +110,26 @@ pub(crate) fn ask(
     let (context, _) = config::of(resource, own_name, 4 * REPLY_WITHIN)?;
     let cluster = Cluster::open(&context)?;
     let request = format!("{node} {}", clock::unix_millis());
-    cluster.set_private(&key(&resource.id, REQUEST), &request)?;
+    cluster.set_private(&keys::OPTIONS_REQUEST.name(&resource.id), &request)?;
     let find_reply = || {
-        let replies = cluster.private_of_all(&key(&resource.id, REPLY))?;
+        let replies = cluster.private_of_all(&keys::OPTIONS_REPLY.name(&resource.id))?;
         let mut replies = replies.iter().filter_map(|(_, json)| serde_json::from_str(json).ok());
         Ok(replies.find(|reply: &Reply| reply.request == request))
     };
     let reply = probe().and_then(|()| Deadline::after(REPLY_WITHIN).poll("its agent's reply", STEP, find_reply));
-    cluster.delete_private(&key(&resource.id, REQUEST))?;
+    cluster.delete_private(&keys::OPTIONS_REQUEST.name(&resource.id))?;
     Ok(reply?.rejection)
 }
 
 /// Called by a probe: replies if a node has asked this one.
 pub(in crate::mysql) fn answer(context: &Context, config: &Config) -> Result<()> {
     let cluster = Cluster::open(context)?;
-    for (_, request) in cluster.private_of_all(&key(&context.instance, REQUEST))? {
+    for (_, request) in cluster.private_of_all(&keys::OPTIONS_REQUEST.name(&context.instance))? {
         if request.split(' ').next() == Some(&cluster.node) {
             let rejection = rejection(config, QUICK_LIMIT)?;
             let json = serde_json::to_string(&Reply { request, rejection });
             let json = json.map_err(|error| Error::State(format!("cannot write JSON: {error}")))?;
-            cluster.set_private(&key(&context.instance, REPLY), &json)?;
+            cluster.set_private(&keys::OPTIONS_REPLY.name(&context.instance), &json)?;
         }
     }
     Ok(())

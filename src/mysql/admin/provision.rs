@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::options;
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
-use crate::mysql::agent::host::store;
+use crate::keys;
 pub(crate) use crate::mysql::config::configured::Configured;
 use crate::mysql::config::{self, Config};
 use crate::mysql::rebuild::{files, give};
@@ -237,7 +237,9 @@ pub(crate) fn reload_certificate(parameters: &Parameters) -> Result<()> {
 
 /// Forgets what this node knows of the cluster that it leaves.
 pub(crate) fn forget_cluster(resource: &Resource) -> Result<()> {
-    store::forget(&resource.id)
+    // Another cluster would take the record for its own.
+    crate::sys::files::remove(&keys::INTERIM_RECORD.path(&resource.id))?;
+    crate::sys::files::remove(&keys::RECORD.path(&resource.id))
 }
 
 /// Each schema is a directory, and a server that is stopped has them, too.

@@ -1,17 +1,21 @@
 //! What every action works with: the parameters, the deadline, the server, the cluster, and what this node remembers.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::config::Config;
-use crate::mysql::node::{ClusterState, LocalServer, Store};
-use crate::mysql::state::{Answer, Epoch, Record, Seen, Server};
+use crate::mysql::node::{ClusterState, LocalServer, Machine, Store};
+use crate::mysql::state::{Answer, Epoch, Record, Role, Seen, Server};
 use crate::ocf::env::Context;
 use crate::ocf::log;
 
 /// How often a condition of the server or the cluster is checked.
 const STEP: Duration = Duration::from_millis(20);
+/// How long announced stops are valid: Pacemaker does not tell when it gives one up. A stop ends replication as soon as it begins.
+const STOPS_BEGIN: Duration = Duration::from_secs(10);
 
 pub(crate) struct Resource<'a> {
     pub(crate) context: &'a Context,
@@ -19,6 +23,9 @@ pub(crate) struct Resource<'a> {
     pub(crate) server: &'a dyn LocalServer,
     pub(crate) cluster: &'a dyn ClusterState,
     pub(crate) store: &'a dyn Store,
+    pub(crate) machine: &'a dyn Machine,
+    /// The unreadable state that blocks this node's promotion.
+    pub(crate) blocker: Option<&'a str>,
 }
 
 impl Resource<'_> {
@@ -93,6 +100,26 @@ impl Resource<'_> {
     /// The number under which the epoch lists this node as an acker.
     pub(crate) fn listed_number(&self, epoch: Option<&Epoch>) -> Option<u64> {
         epoch?.ackers.get(self.cluster.own_name()).copied()
+    }
+
+    /// The epoch in which this node is primary, or was until its server crashed.
+    pub(crate) fn term(&self) -> Option<Epoch> {
+        let record = self.store.record().ok()?;
+        record.epoch.filter(|_| record.role == Role::Primary)
+    }
+
+    /// Notes on which nodes Pacemaker is about to stop the server.
+    pub(crate) fn announce_stops(&self, nodes: &[String]) -> Result<()> {
+        self.mark(keys::STOPS).set(&nodes.join(" "))
+    }
+
+    pub(crate) fn announced_stops(&self) -> Result<BTreeSet<String>> {
+        let mark = self.mark(keys::STOPS);
+        if mark.age().is_none_or(|age| age > STOPS_BEGIN) {
+            return Ok(BTreeSet::new());
+        }
+        let names = mark.get()?.unwrap_or_default();
+        Ok(names.split_whitespace().map(str::to_owned).collect())
     }
 
     /// Changes this node's record, if that makes a difference.

@@ -1,43 +1,64 @@
 //! The crash watcher: a process that sleeps until the server exits, and then withdraws this node's promotion score.
 //!
 //! The next monitor would do the same, so the watcher only saves the wait for it. It never changes a role. It also probes the
-//! node's latency, kills a primary that is too slow (`host/give_up.rs`), and on MySQL keeps the agent's reserve session. It ends
+//! node's latency, and on MySQL keeps the agent's reserve session. It ends
 //! with the server or with Pacemaker, and `daemon::stop` and `daemon::kill` end it before they end the server.
 
-use std::fs::File;
 use std::process::ExitCode;
-use std::sync::Mutex;
 use std::time::Duration;
 
 use rustix::mm::MlockAllFlags;
+use sha2::{Digest, Sha256};
 
-use super::host::Host;
+use super::resource::Resource;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::{Cluster, attribute_daemon};
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::config::{Config, PARAMS};
 use crate::mysql::server::{daemon, outdated, prober, reserve, watched};
-use crate::mysql::state::{Liveness, Probe};
+use crate::mysql::state::Liveness;
 use crate::ocf::env::{Context, Env};
 use crate::ocf::log;
-use crate::sys::command;
-use crate::sys::deadline::Deadline;
 use crate::sys::exit::Exit;
 use crate::sys::process::Process;
+use crate::sys::{command, files};
 
 /// The hidden action under which this binary runs as the watcher.
 pub(crate) const ACTION: &str = "watch";
 const APPLET: &str = "mysql";
-/// For the search for a successor. Pacemaker's tool gets half of it.
-const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Keeps this process from exiting with a server that it has killed, before it has reported why.
-static GIVING_UP: Mutex<()> = Mutex::new(());
+/// A new watcher delivers its first probes well within this time.
+const STARTUP: Duration = Duration::from_secs(6);
 
-/// Called after a start, and by each monitor that finds the server working. Starts a missing watcher, and ends an outdated one,
+/// Called by each monitor that finds the server working. Fails if there has been no working watcher for a while.
+pub(crate) fn keep_running(resource: &Resource<'_>) -> Result<()> {
+    if !is_wanted(resource.context) {
+        return Ok(());
+    }
+    let exists = watched::watcher(&resource.config.datadir)?.is_some();
+    let fails = resource.machine.probes().is_empty();
+    let duration = resource.mark(keys::WATCHER_FAILS).unchanged_for(&fails)?;
+    ensure(resource.context, resource.config)?;
+    if !fails || duration < STARTUP {
+        return Ok(());
+    }
+    let problem = if exists {
+        "it cannot query the server, so a slow node is not noticed"
+    } else {
+        "it is not running, so a crash is noticed later, and a slow node not at all"
+    };
+    Err(Error::State(problem.to_owned()))
+}
+
+fn is_wanted(context: &Context) -> bool {
+    context.promotable && log::for_pacemaker()
+}
+
+/// Starts a missing watcher, and ends an outdated one,
 /// which the next monitor replaces.
 pub(crate) fn ensure(context: &Context, config: &Config) -> Result<()> {
-    if !context.promotable || !log::for_pacemaker() {
+    if !is_wanted(context) {
         return Ok(());
     }
     let Liveness::Running(server) = daemon::find(&config.datadir)? else {
@@ -58,15 +79,13 @@ pub(crate) fn ensure(context: &Context, config: &Config) -> Result<()> {
     }
     // Where a watcher cannot work, every monitor would otherwise start one.
     exits(&server)?;
-    let nowhere = File::options().write(true).open("/dev/null");
-    let nowhere = nowhere.map_err(|error| Error::file("cannot open", "/dev/null", error))?;
     let arguments = [
         APPLET.to_owned(),
         ACTION.to_owned(),
         label(&server),
         settings_label(config),
     ];
-    command::respawn("baton", &arguments, nowhere.into()).map(drop)
+    command::respawn("baton", &arguments, files::null()?.into()).map(drop)
 }
 
 /// The argument that says which server a watcher belongs to.
@@ -74,11 +93,12 @@ fn label(server: &Process) -> String {
     format!("--pid={}", server.pid)
 }
 
-/// The argument with the parameters whose change needs a new watcher.
+/// The argument with the parameters whose change needs a new watcher. Passwords are not part of it.
 fn settings_label(config: &Config) -> String {
     let ip = config.connectivity_check.map(|ip| ip.to_string()).unwrap_or_default();
-    let [probe, ack] = [config.max_probe_latency, config.max_ack_latency].map(|it| it.unwrap_or_default().as_millis());
-    format!("--probes={ip},{probe},{ack}")
+    let ack = config.max_ack_latency.unwrap_or_default().as_millis();
+    let login = Sha256::digest(format!("{:?} {}", config.admin, config.socket.display()));
+    format!("--probes={ip},{ack},{:.16}", format!("{login:x}"))
 }
 
 /// The exits of the server and of Pacemaker.
@@ -115,10 +135,7 @@ fn watch(env: &Env, arguments: &[String]) -> Result<()> {
     let (server_exit, pacemaker_exit) = exits(&server)?;
     // This process must still run when the machine is thrashing.
     let _ = rustix::mm::mlockall(MlockAllFlags::CURRENT | MlockAllFlags::ONFAULT);
-    let (own_env, own_server) = (env.clone(), server.clone());
-    prober::start(config.clone(), server.clone(), move |probes| {
-        drop(give_up_if_failing(&own_env, &own_server, probes))
-    });
+    prober::start(config.clone(), server.clone());
     // A crash is reported even without the reserve session.
     let _ = reserve::keep(config);
     if !server_exit.comes_before(&pacemaker_exit)? {
@@ -126,21 +143,7 @@ fn watch(env: &Env, arguments: &[String]) -> Result<()> {
     }
     // Only now: the log may have been rotated meanwhile, and the context's deadline starts here.
     log::open(env, APPLET);
-    let reported = report(&Context::new(env.clone(), PARAMS)?, &server);
-    drop(GIVING_UP.lock());
-    reported
-}
-
-fn give_up_if_failing(env: &Env, server: &Process, probes: &[Probe]) -> Result<()> {
-    let mut context = Context::new(env.clone(), PARAMS)?;
-    context.deadline = Deadline::after(GIVE_UP_TIMEOUT);
-    let config = Config::from(&context)?;
-    let Some(reason) = Host::open(&context, &config, None)?.reason_to_give_up(probes)? else {
-        return Ok(());
-    };
-    let _until_reported = GIVING_UP.lock();
-    log::open(env, APPLET);
-    Host::open(&Context::new(env.clone(), PARAMS)?, &config, None)?.give_up(server, &reason)
+    report(&Context::new(env.clone(), PARAMS)?, &server)
 }
 
 fn report(context: &Context, server: &Process) -> Result<()> {

@@ -25,14 +25,12 @@ const LOST_PING_WEIGHT: u64 = 2;
 /// Shares of the time with slow probes.
 const SLOW_PERCENT: u64 = 35;
 const NORMAL_PERCENT: u64 = 20;
-/// In bytes per second: no working disk or network is saturated below the first rate, and none has failed above the second.
+/// In bytes per second: no working disk or network is saturated below this rate.
 const IDLE_RATE: u64 = 1 << 20;
-const BUSY_RATE: u64 = 50 << 20;
 /// From this rate of the binary log on, commits wait for their own size.
 const BULK_RATE: u64 = 8 << 20;
-/// In milliseconds per second: a server that uses less CPU is not overloaded, and one that uses more of each core is not starved.
+/// In milliseconds per second: a server that uses less CPU is not overloaded.
 const IDLE_CPU: u64 = 200;
-const BUSY_CPU: u64 = 400;
 
 /// The probes of one node, oldest first, and what they are compared with.
 pub(crate) struct Measurements<'a> {
@@ -41,7 +39,6 @@ pub(crate) struct Measurements<'a> {
     /// Lower, because a query arrives at a random time, and so waits for only half of a CPU stall on average.
     pub(crate) max_query: Duration,
     pub(crate) max_ack: Duration,
-    pub(crate) cores: u64,
 }
 
 fn exceeds(micros: u64, limit: Duration) -> bool {
@@ -59,6 +56,27 @@ fn percent(probes: &[Probe], slow_ms: impl Fn(&Probe) -> u64) -> u64 {
 /// The mean over time, and not over the probes: there are few of those during a stall.
 fn mean(probes: &[Probe], value: impl Fn(&Probe) -> u64) -> u64 {
     probes.iter().map(|probe| value(probe) * probe.span_ms).sum::<u64>() / span(probes).max(1)
+}
+
+/// Rates are rounded down, so the present one may be higher by almost 1.
+fn has_lost_most_commits(now: Work, usual: Work) -> bool {
+    2 * (now.transactions + 1) <= usual.transactions
+}
+
+fn uses_as_much(now: u64, usual: u64, idle: u64) -> bool {
+    now >= idle.max(usual / 4 * 3)
+}
+
+/// An overloaded server uses about as much of the scarce resource as before, or more. A failing machine gives it less.
+fn is_overloaded(resource: Bottleneck, now: Work, usual: Work) -> bool {
+    match resource {
+        Bottleneck::Cpu => uses_as_much(now.cpu_ms, usual.cpu_ms, IDLE_CPU),
+        // A lack of CPU delays the probe of the disk too.
+        Bottleneck::Disk => {
+            uses_as_much(now.disk_bytes, usual.disk_bytes, IDLE_RATE) || now.cpu_ms > usual.cpu_ms.max(IDLE_CPU)
+        }
+        Bottleneck::Network => uses_as_much(now.network_bytes, usual.network_bytes, IDLE_RATE),
+    }
 }
 
 impl Measurements<'_> {
@@ -220,41 +238,17 @@ impl Measurements<'_> {
                 .filter(|probe| probe.ack_us > 0),
         );
         latency.ack_us = (!waits.is_empty()).then(|| mean(&waits, |probe| probe.ack_us));
+        let load = self.load();
         match latency.speed {
-            Speed::Slow(resource) if self.harms_clients(resource, usual) && !self.is_overloaded(resource, usual) => {
+            Speed::Slow(resource) if has_lost_most_commits(load, usual) && !is_overloaded(resource, load, usual) => {
                 latency.speed = Speed::Failing(resource);
+                latency.has_busy_neighbours =
+                    resource == Bottleneck::Cpu && uses_as_much(load.machine_cpu_ms, usual.machine_cpu_ms, IDLE_CPU);
             }
             Speed::Slow(_) | Speed::Failing(_) => {}
             Speed::Normal | Speed::Unsteady => latency.has_slow_replica = self.has_slow_replica(),
         }
         latency
-    }
-
-    fn harms_clients(&self, resource: Bottleneck, usual: Work) -> bool {
-        let commits_less = self.commits_less(usual);
-        let probes = self.last(LOAD_WINDOW_MS);
-        // A busy router may be slow to answer pings, and still forward everything else.
-        if resource == Bottleneck::Network {
-            return commits_less && probes.iter().any(|probe| self.stricter().ack_slow_ms(probe) > 0);
-        }
-        commits_less
-            || exceeds(
-                mean(probes, |probe| probe.query_us + probe.write_us),
-                5 * self.max_probe,
-            )
-    }
-
-    /// An overloaded server uses as much of the scarce resource as before, or more. A failing machine gives it less.
-    fn is_overloaded(&self, resource: Bottleneck, usual: Work) -> bool {
-        let now = self.load();
-        let uses_cpu =
-            |percent: u64| now.cpu_ms >= (usual.cpu_ms * percent / 100).clamp(IDLE_CPU, BUSY_CPU * self.cores.max(1));
-        let transfers = |now: u64, usual: u64| now >= (usual / 10 * 9).clamp(IDLE_RATE, BUSY_RATE);
-        match resource {
-            Bottleneck::Cpu => uses_cpu(90),
-            Bottleneck::Disk => transfers(now.disk_bytes, usual.disk_bytes) || uses_cpu(130),
-            Bottleneck::Network => transfers(now.network_bytes, usual.network_bytes),
-        }
     }
 
     /// Whether clients commit less, and wait a third of the limit. That suffices if the replica's own probes are slow too.

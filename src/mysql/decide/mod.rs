@@ -13,6 +13,7 @@ pub(crate) mod dispensable;
 pub(crate) mod events;
 pub(crate) mod follow;
 pub(crate) mod health;
+pub(crate) mod hooks;
 pub(crate) mod latency;
 pub(crate) mod monitor;
 pub(crate) mod promote;

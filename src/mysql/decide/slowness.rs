@@ -1,11 +1,12 @@
-//! What a primary does about a slow node: it stops waiting for its replicas, or hands its role over to one of them.
+//! What a primary does about a slow node: it stops waiting for its replicas, or asks one of them to take over.
+//! `health/obstacles/` decides whether one may.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use crate::mysql::state::{Bottleneck, Latency, Reaction, Speed};
 
-use crate::mysql::state::{Bottleneck, Latency, Speed};
+/// For how long a failing primary is reported before it asks for a handover.
+pub(crate) const HANDOVER_AFTER: Duration = Duration::from_secs(10);
 
 /// The pause after a reaction doubles with each repetition, this often.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
@@ -15,22 +16,13 @@ pub(crate) const LONGEST_PAUSE: Duration = FIRST_PAUSE.saturating_mul(1 << DOUBL
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(30 * 60);
 
 /// How the nodes' speed affects the fallback to asynchronous replication.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fallback {
-    #[default]
     Usual,
     /// The primary itself is slow. Without semi-sync, its healthy replica could not replace it.
     Postponed,
     /// The replicas are slow, and no commit is to wait for them.
     Forced,
-}
-
-/// The last reaction of one kind. All times are uptimes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Reaction {
-    pub(crate) at: Duration,
-    pub(crate) epoch: u64,
-    repetitions: u32,
 }
 
 impl Reaction {
@@ -45,8 +37,25 @@ impl Reaction {
         now < self.at + FIRST_PAUSE * (1 << self.repetitions.min(DOUBLINGS))
     }
 
-    pub(crate) fn is_recent(self, now: Duration) -> bool {
+    fn is_recent(self, now: Duration) -> bool {
         now < self.at + FORGOTTEN_AFTER
+    }
+}
+
+impl Latency {
+    /// A replica's verdict, given its previous one. A node that was failing as primary stays suspect until its probes are normal.
+    pub(crate) fn after(mut self, previous: Option<&Latency>) -> Latency {
+        self.has_handed_over = self.speed != Speed::Normal && previous.is_some_and(Latency::is_slow_former_primary);
+        self
+    }
+
+    /// A former primary publishes its last verdict as primary until its next monitor.
+    pub(crate) fn is_slow_former_primary(&self) -> bool {
+        match self.speed {
+            Speed::Normal => false,
+            Speed::Unsteady | Speed::Slow(_) => self.has_handed_over,
+            Speed::Failing(_) => true,
+        }
     }
 }
 
@@ -58,21 +67,12 @@ pub(crate) fn stays_asynchronous(
     now: Duration,
 ) -> bool {
     let is_slow = |replica: &Latency| match replica.speed {
-        Speed::Normal => false,
-        Speed::Unsteady => replica.has_handed_over,
+        _ if replica.is_slow_former_primary() => true,
+        Speed::Normal | Speed::Unsteady => false,
         _ if exclusion.is_some_and(|it| it.is_recent(now)) => true,
         // An acknowledgement may not need the disk.
         Speed::Slow(Bottleneck::Disk) => false,
-        Speed::Slow(_) | Speed::Failing(_) => own.speed == Speed::Normal || replica.has_handed_over,
+        Speed::Slow(_) | Speed::Failing(_) => own.speed == Speed::Normal,
     };
     !replicas.is_empty() && (exclusion.is_some_and(|it| it.is_pausing(now)) || replicas.iter().all(is_slow))
-}
-
-/// Whether a failing primary would gain by a handover. One that has been slow ever since it replaced a slow node would not.
-pub(crate) fn is_faster_successor(node: &str, nodes: &BTreeMap<String, Latency>, has_served_well: bool) -> bool {
-    let is_no_better = !has_served_well && nodes.values().any(|it| it.has_handed_over);
-    !is_no_better
-        && nodes
-            .get(node)
-            .is_some_and(|it| it.speed == Speed::Normal && it.is_ready)
 }

@@ -12,12 +12,12 @@ use super::node::Node;
 use crate::cluster::Cluster;
 use crate::cluster::topology::Topology;
 use crate::error::{Error, Result};
-use crate::mysql::agent::host::store::age;
 use crate::mysql::config;
 use crate::mysql::state::Thread;
 use crate::ocf::env::Context;
 use crate::ocf::log;
 use crate::sys::files;
+use crate::sys::files::age;
 
 /// Pacemaker has recorded a failed start after this time.
 const RECORDED: Duration = Duration::from_secs(3);

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::host::PairHost;
-use crate::cluster::store::key;
+use crate::keys;
+
 use crate::cluster::{Cluster, Tools, store};
 use crate::error::Result;
 use crate::mysql::config::Config;
-use crate::mysql::node::Store;
 use crate::mysql::server::connection::Connection;
 use crate::mysql::server::dialect::logs::Place;
 use crate::mysql::server::dialect::table::rows::{self, Key, Rows, Values};
@@ -17,8 +17,6 @@ use crate::mysql::server::{connect, dialect, row_changes};
 use crate::mysql::state::Server;
 use crate::sys::deadline::Deadline;
 
-/// The private attribute with the lines of [`describe`]. `baton report` removes it from logs by this name.
-const ATTRIBUTE: &str = "conflict-rows";
 /// How long a monitor searches, and how often it repeats that for the same conflict.
 const SEARCH: Duration = Duration::from_secs(8);
 const REFRESH: Duration = Duration::from_secs(30);
@@ -151,13 +149,18 @@ fn describe(session: &mut Session, conflicts: &[Conflict], own_name: &str, peer:
 }
 
 pub(super) fn publish(node: &PairHost<'_>, server: &Server) -> Result<()> {
-    let name = key(&node.context.instance, ATTRIBUTE);
+    let name = keys::CONFLICT_ROWS.name(&node.context.instance);
     let error = server.conflict().map_or("", |error| &error.text);
-    let is_new = node.host.unchanged_for("conflict", error)?.is_zero();
+    let is_new = node
+        .host
+        .resource()
+        .mark(keys::CONFLICT)
+        .unchanged_for(&error.to_owned())?
+        .is_zero();
     let Some(link) = server.link.as_ref().filter(|_| server.conflict().is_some()) else {
         return node.cluster.publish_private(&name, None).map(drop);
     };
-    if !is_new && !node.host.is_time_to_compare(REFRESH)? {
+    if !is_new && !node.host.resource().mark(keys::COMPARED).is_due(REFRESH)? {
         return Ok(());
     }
     let search = || {
@@ -179,7 +182,7 @@ pub(super) fn publish(node: &PairHost<'_>, server: &Server) -> Result<()> {
 /// What each node has published last. It has its own time limit: the caller's may be used up, and the alert is sent only once.
 pub(crate) fn published_rows(tools: &Tools, resource: &str) -> Result<BTreeMap<String, Vec<String>>> {
     let tools = tools.with(Deadline::after(READ));
-    let published = Cluster::outside_action(tools, resource, "").private_of_all(&key(resource, ATTRIBUTE))?;
+    let published = Cluster::outside_action(tools, resource, "").private_of_all(&keys::CONFLICT_ROWS.name(resource))?;
     let read = |(node, json): (String, String)| Some((node, serde_json::from_str(&json).ok()?));
     Ok(published.into_iter().filter_map(read).collect())
 }

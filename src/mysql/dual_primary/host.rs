@@ -6,8 +6,8 @@ use super::node::Node;
 use super::{conflict, lost_ack, record, resolve};
 use crate::cluster::Cluster;
 use crate::cluster::configuration::{discarded_attribute, writable_attribute};
-use crate::cluster::store::key;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::agent::host::Host;
 use crate::mysql::config::Config;
 use crate::mysql::gtid::Position;
@@ -20,10 +20,6 @@ use crate::mysql::server::{connect, log_files};
 use crate::mysql::state::{Event, Server};
 use crate::ocf::env::Context;
 
-/// The private attribute of a node whose server is read-only and shutting down.
-const STOPPING: &str = "stopping";
-/// The private attribute in which each node keeps the name of a virtual IP's last node.
-const HOLDER: &str = "holder";
 /// Some statements take two seconds on a healthy server.
 const LEAST_PATIENCE: Duration = Duration::from_secs(3);
 const LIST_EVENTS: Duration = Duration::from_secs(1);
@@ -65,7 +61,7 @@ impl<'a> PairHost<'a> {
     }
 
     fn stopping_attribute(&self) -> String {
-        key(&self.context.instance, STOPPING)
+        keys::STOPPING.name(&self.context.instance)
     }
 }
 
@@ -113,12 +109,15 @@ impl Pair for PairHost<'_> {
     }
 
     fn is_last_holder(&self, address: &str) -> Result<bool> {
-        let (own, known) = (&self.cluster.node, self.cluster.private_of_all(&key(address, HOLDER))?);
+        let (own, known) = (
+            &self.cluster.node,
+            self.cluster.private_of_all(&keys::HOLDER.name(address))?,
+        );
         Ok(known.iter().any(|(node, holder)| node == own && holder == own))
     }
 
     fn publish_holder(&self, address: &str) -> Result<()> {
-        let (name, own) = (key(address, HOLDER), &self.cluster.node);
+        let (name, own) = (keys::HOLDER.name(address), &self.cluster.node);
         self.cluster.set_private_of_others(&name, own)?;
         self.cluster.set_private(&name, own)
     }

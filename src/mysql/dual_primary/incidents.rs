@@ -8,13 +8,13 @@ use super::host::PairHost;
 use crate::cluster::Cluster;
 use crate::cluster::configuration::Configuration;
 use crate::cluster::status::{FenceResult, Status};
-use crate::cluster::store::key;
 use crate::error::{Error, Result};
-use crate::mysql::node::{LocalServer, Store};
+use crate::keys;
+use crate::mysql::node::LocalServer;
 use crate::ocf::Outcome;
 use crate::sys::clock;
 
-const OPTION: &str = "incidents";
+const RECORDED: &str = "recorded";
 const KEPT: usize = 20;
 /// A change of the CIB makes Pacemaker start over, which must not delay the virtual IP.
 const SETTLED: Duration = Duration::from_secs(4);
@@ -47,12 +47,12 @@ pub(crate) enum Event {
 
 /// Oldest first. An unreadable list is empty: nothing depends on it.
 pub(crate) fn stored(cib: &Configuration, resource: &str) -> Vec<Incident> {
-    cib.stored_list(&key(resource, OPTION)).unwrap_or_default()
+    keys::INCIDENTS.read(cib, resource).ok().flatten().unwrap_or_default()
 }
 
 /// Why the stored list cannot be read.
 pub(crate) fn unreadable(cib: &Configuration, resource: &str) -> Option<Error> {
-    cib.stored_list::<Incident>(&key(resource, OPTION)).err()
+    keys::INCIDENTS.read(cib, resource).err()
 }
 
 /// The stored incidents and those that Pacemaker knows, oldest first.
@@ -91,12 +91,17 @@ pub(crate) fn all(cib: &Configuration, status: Option<&Status>, resource: &str) 
 pub(super) fn record(pair: &PairHost<'_>, outcome: &Outcome) -> Result<()> {
     let (host, instance) = (&pair.host, &pair.context.instance);
     let finding = outcome.reason.as_deref().unwrap_or("none");
-    let lasts = host.unchanged_for("finding", finding)?;
+    let lasts = host.resource().mark(keys::FINDING).unchanged_for(&finding.to_owned())?;
     if lasts.is_zero() {
         forget_check(pair)?;
     }
     let is_recovering = outcome.reason.is_some() && lasts < SETTLED;
-    if is_recovering || host.is_marked(OPTION, "recorded")? {
+    if is_recovering
+        || host
+            .resource()
+            .mark(keys::INCIDENTS_RECORDED)
+            .is(&RECORDED.to_owned())?
+    {
         return Ok(());
     }
     // A node that has booted alone may have an outdated CIB. A change could make that prevail over its peer's.
@@ -104,7 +109,7 @@ pub(super) fn record(pair: &PairHost<'_>, outcome: &Outcome) -> Result<()> {
         return Ok(());
     }
     store(&pair.cluster, instance)?;
-    host.mark_as(OPTION, "recorded")
+    host.resource().mark(keys::INCIDENTS_RECORDED).set(&RECORDED.to_owned())
 }
 
 /// Copies what Pacemaker knows now.
@@ -114,10 +119,10 @@ pub(crate) fn store(cluster: &Cluster, resource: &str) -> Result<()> {
     if incidents == stored(&cib, resource) {
         return Ok(());
     }
-    cluster.store_list(&key(resource, OPTION), &incidents)
+    cluster.store_list(&keys::INCIDENTS.name(resource), &incidents)
 }
 
 /// Makes a later monitor ask Pacemaker again.
 pub(super) fn forget_check(pair: &PairHost<'_>) -> Result<()> {
-    pair.host.mark_as(OPTION, "")
+    pair.host.resource().mark(keys::INCIDENTS_RECORDED).remove()
 }

@@ -7,6 +7,7 @@ use super::{binlog_state, membership};
 use crate::cluster::configuration::discarded_attribute;
 use crate::error::{Error, Result};
 use crate::mysql::admin::options;
+use crate::mysql::agent::failure;
 use crate::mysql::agent::upgrade;
 use crate::mysql::config::Config;
 use crate::mysql::node::{ClusterState, Pair};
@@ -43,7 +44,7 @@ pub(super) fn probe(context: &Context, config: &Config) -> Result<Outcome> {
 
 pub(super) fn start(node: &PairHost<'_>) -> Result<Outcome> {
     let result = start_read_only(node).map(|()| Outcome::SUCCESS);
-    node.host.note_result(FailedAction::Start, &result);
+    failure::note_result(&node.host.resource(), FailedAction::Start, &result);
     result
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::host::PairHost;
 use crate::error::{Error, Result};
-use crate::mysql::node::Store;
+use crate::keys;
 use crate::mysql::server::connect;
 use crate::mysql::server::dialect::two_way;
 use crate::mysql::state::Server;
@@ -25,8 +25,8 @@ pub(super) fn release(pair: &PairHost<'_>, server: &Server) -> Result<()> {
     } else {
         String::new()
     };
-    let lasts = pair.host.unchanged_for("waiting", &progress)?;
-    if !is_waiting || lasts < STALL || !pair.host.is_due("released", RETRY)? {
+    let lasts = pair.host.resource().mark(keys::WAITING).unchanged_for(&progress)?;
+    if !is_waiting || lasts < STALL || !pair.host.resource().mark(keys::RELEASED).is_due(RETRY)? {
         return Ok(());
     }
     log::warning("commits are waiting although the peer is connected: requesting a new acknowledgement");

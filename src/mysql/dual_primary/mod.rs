@@ -29,16 +29,18 @@ mod schema_changes;
 
 use std::process::ExitCode;
 
-use super::best_effort;
+use super::agent::{connectivity, failure, notices, publish};
 use super::config::{self, Config};
 pub(crate) use super::server::dialect::table::rows::Key;
 use super::server::rotation;
+use super::side_jobs::{Importance, note_result};
 use crate::error::Result;
 use crate::ocf::env::Context;
 use crate::ocf::params::Strictness;
 use crate::ocf::{self, Action, Agent, OcfCode, Outcome};
 pub(crate) use conflict::published_rows;
 use host::PairHost;
+pub(crate) use schema_changes::Baseline;
 
 pub(crate) const AGENT: Agent = Agent {
     name: "dual-primary",
@@ -83,24 +85,26 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
 }
 
 fn recurring_monitor(pair: &PairHost<'_>) -> Result<Outcome> {
-    let host = &pair.host;
-    best_effort("run the connectivity check", host.check_connectivity());
-    best_effort("make virtual IPs wait for the backlog", address::enable_check());
+    let resource = &pair.host.resource();
+    let safety = |purpose, result| note_result(resource, Importance::Safety, purpose, result);
+    let other = |purpose, result| note_result(resource, Importance::Other, purpose, result);
+    safety("run the connectivity check", connectivity::check(resource));
+    safety("make virtual IPs wait for the backlog", address::enable_check());
     let outcome = monitor::run(&pair.node())?;
     // A failure must be reported without delay.
     if outcome.code == OcfCode::Success {
-        best_effort("publish this node's health for crm_mon", host.show_health());
-        best_effort("withdraw an old failure", host.expire_failure());
-        best_effort(
+        other("publish this node's health for crm_mon", publish::health(resource));
+        other("withdraw an old failure", failure::expire(resource));
+        other(
             "publish this node's notices",
-            host.publish_notices(pair.scheduled_events()),
+            notices::publish(resource, pair.scheduled_events()),
         );
-        best_effort("reopen rotated logs", rotation::reopen_rotated_logs(pair.config));
-        best_effort("start a refused virtual IP again", address::retry_refused(pair));
-        best_effort("record failures in the history", incidents::record(pair, &outcome));
-        best_effort("look for schema changes", schema_changes::check(pair));
+        other("reopen rotated logs", rotation::reopen_rotated_logs(pair.config));
+        safety("start a refused virtual IP again", address::retry_refused(pair));
+        other("record failures in the history", incidents::record(pair, &outcome));
+        safety("look for schema changes", schema_changes::check(pair));
     } else {
-        best_effort("note the failure for the history", incidents::forget_check(pair));
+        other("note the failure for the history", incidents::forget_check(pair));
     }
     Ok(outcome)
 }

@@ -8,6 +8,8 @@ use super::node::Node;
 use super::observe;
 use crate::code::Code;
 use crate::error::Result;
+use crate::keys;
+use crate::mysql::agent::connectivity;
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::state::{Answer, Condition, Disk, Seen, Server};
 use crate::ocf::{OcfCode, Outcome, log};
@@ -76,7 +78,7 @@ fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
         }
         _ => {}
     }
-    let connectivity = node.resource.cluster.connectivity();
+    let connectivity = connectivity::last(&node.resource);
     if let Some(reason) = connectivity
         .problem()
         .filter(|_| must_leave_clients(&server, connectivity))
@@ -95,10 +97,7 @@ fn attend(node: &Node<'_>, mut server: Server) -> Result<Finding> {
     }
     node.pair.publish_writable(Some(&server))?;
     let is_blocking = view.as_ref().is_some_and(blocks_peer);
-    let blocked_for = node
-        .resource
-        .store
-        .unchanged_for("blocks-peer", &is_blocking.to_string())?;
+    let blocked_for = node.resource.mark(keys::BLOCKS_PEER).unchanged_for(&is_blocking)?;
     let (own_name, alone_after) = (
         node.resource.cluster.own_name(),
         node.resource.config.policy.alone_after,
@@ -126,10 +125,7 @@ fn weakness(node: &Node<'_>, server: &Server) -> Option<Condition> {
         _ if server.disk == Disk::Locked => Reason::WritesLocked,
         _ if lag.is_some_and(|lag| lag > policy.max_lag) => Reason::Lagging(policy.max_lag),
         Some(mistake) => Reason::Mistake(mistake.clone()),
-        None => node
-            .resource
-            .cluster
-            .connectivity()
+        None => connectivity::last(&node.resource)
             .problem()
             .or_else(|| server.weakness(policy))?,
     };

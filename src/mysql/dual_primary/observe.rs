@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::decide::{Peer, View, misconfiguration};
 use super::node::Node;
 use crate::error::{Error, Result};
+use crate::mysql::agent::connectivity;
 use crate::mysql::node::PeerNode;
 use crate::mysql::state::Server;
 
@@ -22,7 +23,7 @@ pub(super) fn view(node: &Node<'_>, server: Server) -> Result<View> {
         is_caught_up: false,
         peer_is_caught_up: false,
         misconfiguration: None,
-        connectivity: node.resource.cluster.connectivity(),
+        connectivity: connectivity::last(&node.resource),
         peer: peer(node, &server, &other)?,
         peer_name: other.name,
         server,

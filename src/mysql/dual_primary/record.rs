@@ -2,29 +2,27 @@
 //!
 //! A missing or unreadable record is always safe: the node then waits for its peer.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::Cluster;
 use crate::cluster::configuration::{Configuration, Resource};
-use crate::cluster::store::key;
+use crate::cluster::key::state_directory;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::admin::provision::{self, Parameters};
-use crate::mysql::agent::host::directory;
 use crate::mysql::config::{self, Config};
 use crate::mysql::server::dialect::rescue::Rescue;
 use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{connect, datadir};
-use crate::mysql::state::format;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
 const LIMIT: Duration = Duration::from_secs(3600);
 
 #[derive(Serialize, Deserialize)]
-struct Record {
+pub(crate) struct Record {
     /// The record does not apply to other data, such as a restored backup.
     datadir_id: String,
     /// A later `baton accept-loss` on the peer makes the record void.
@@ -32,24 +30,14 @@ struct Record {
     accepted_losses: u64,
 }
 
-/// The cluster option that counts the runs of `baton accept-loss`.
-fn losses_option(instance: &str) -> String {
-    key(instance, "accepted-losses")
-}
-
 pub(super) fn accepted_losses(cib: &Configuration, instance: &str) -> u64 {
-    let count = cib.option(&losses_option(instance));
-    count.and_then(|count| count.parse().ok()).unwrap_or_default()
-}
-
-fn path(instance: &str) -> PathBuf {
-    directory(instance).join("has-all-commits.json")
+    let count = keys::ACCEPTED_LOSSES.read(cib, instance);
+    count.ok().flatten().unwrap_or_default()
 }
 
 /// The number of accepted losses in the record; none without a record for this data.
 pub(super) fn read(instance: &str, config: &Config) -> Result<Option<u64>> {
-    let bytes = files::read(&path(instance))?.unwrap_or_default();
-    let Ok(record) = format::value::<Record>(bytes) else {
+    let Some(record) = keys::HAS_ALL_COMMITS.load(instance)? else {
         return Ok(None);
     };
     let applies = datadir::is_same(&record.datadir_id, &datadir::identity(&config.datadir)?);
@@ -61,19 +49,16 @@ pub(super) fn write(instance: &str, config: &Config, accepted_losses: u64) -> Re
         datadir_id: datadir::identity(&config.datadir)?,
         accepted_losses,
     };
-    let json = serde_json::to_vec(&format::versioned(&record));
-    let json = json.map_err(|error| Error::os("encoding the record", error))?;
-    files::private_directory(&directory(instance))?;
-    files::replace(&path(instance), &json)
+    keys::HAS_ALL_COMMITS.save(instance, &record)
 }
 
 /// The removal is on disk when this returns.
 pub(crate) fn remove(instance: &str) -> Result<()> {
-    let directory = directory(instance);
+    let directory = state_directory(instance);
     if !directory.exists() {
         return Ok(());
     }
-    files::remove(&path(instance))?;
+    files::remove(&keys::HAS_ALL_COMMITS.path(instance))?;
     files::sync_directory(&directory).map_err(|error| Error::file("cannot sync", directory, error))
 }
 
@@ -108,7 +93,7 @@ pub(crate) fn accept_loss(resource: &Resource, own_name: &str) -> Result<()> {
     let cluster = Cluster::open(&context)?;
     let losses = accepted_losses(&cluster.configuration()?, &resource.id).saturating_add(1);
     cluster.raise_admin_epoch()?;
-    cluster.set_property(&losses_option(&resource.id), &losses.to_string())?;
+    cluster.set_property(&keys::ACCEPTED_LOSSES.name(&resource.id), &losses.to_string())?;
     write(&resource.id, &config, losses)
 }
 

@@ -13,9 +13,10 @@ use serde::{Deserialize, Serialize};
 
 use super::conflict::{Conflict, Session};
 use crate::cluster::configuration::Resource;
+use crate::cluster::key::state_directory;
 use crate::error::{During, Error, Result};
-use crate::mysql::agent::host::locks::Guarded;
-use crate::mysql::agent::host::{Host, directory};
+use crate::keys;
+use crate::mysql::agent::locks;
 use crate::mysql::config::{self, Config};
 use crate::mysql::server::connection::Connection;
 use crate::mysql::server::dialect::table::rows::{Key, Values, as_administrator};
@@ -43,7 +44,7 @@ pub(crate) struct Request {
 
 /// What is left to do for the rows that have made way. It is on disk, so that an interrupted repair can be repeated.
 #[derive(Default, Serialize, Deserialize)]
-struct Journal {
+pub(crate) struct Journal {
     winner: String,
     /// Each affected key, with the row that it had on this node.
     rows: Vec<(Key, Option<Values>)>,
@@ -59,12 +60,12 @@ impl Journal {
 }
 
 fn journal_path(instance: &str) -> PathBuf {
-    directory(instance).join("repair.json")
+    keys::REPAIR.path(instance)
 }
 
 /// Where a node keeps every row that a repair has deleted, as SQL.
 pub(crate) fn archive(instance: &str) -> PathBuf {
-    directory(instance).join("replaced-rows.sql")
+    keys::REPLACED_ROWS.path(instance)
 }
 
 fn read_journal(instance: &str) -> Result<Option<Journal>> {
@@ -94,7 +95,7 @@ pub(crate) fn abandon(instance: &str) -> Result<()> {
 /// Also when a conflict cannot be resolved row by row.
 pub(crate) fn run(resource: &Resource, own_name: &str, request: &Request) -> Result<BTreeSet<Key>> {
     let (context, config) = config::of(resource, own_name, CATCH_UP)?;
-    let _lock = Host::in_cluster(&context, &config, None)?.lock(Guarded::Role)?;
+    let _lock = locks::take(&context, keys::ROLE_LOCK)?;
     let mut repair = Repair {
         config: &config,
         instance: &resource.id,
@@ -268,7 +269,7 @@ impl Repair<'_> {
 
     fn save_journal(&self) -> Result<()> {
         let json = serde_json::to_vec(&format::versioned(&self.journal));
-        files::private_directory(&directory(self.instance))?;
+        files::private_directory(&state_directory(self.instance))?;
         files::replace(
             &journal_path(self.instance),
             &json.map_err(|error| Error::os("encoding the rows", error))?,

@@ -16,8 +16,9 @@ use super::host::PairHost;
 use crate::cluster::Tools;
 use crate::error::{Error, Result};
 use crate::format;
-use crate::mysql::agent::host::locks::Guarded;
-use crate::mysql::agent::host::{Host, directory};
+use crate::keys;
+use crate::mysql::agent::host::Host;
+use crate::mysql::agent::locks;
 use crate::mysql::config::Config;
 use crate::mysql::node::{LocalServer, Pair};
 use crate::mysql::records::comparisons::{self, Scope};
@@ -32,8 +33,6 @@ use crate::sys::{command, files};
 
 /// The hidden action of the background process.
 pub(super) const ACTION: &str = "compare-changed-tables";
-/// The mark with the [`activity`] that has been dealt with.
-const CHECKED: &str = "schema-checked";
 const INTERVAL: Duration = Duration::from_secs(5);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 /// MariaDB opens the definition of every table to list their columns.
@@ -45,12 +44,12 @@ const RETRY: Duration = Duration::from_secs(30);
 
 /// The tables' columns at the last check.
 #[derive(Serialize, Deserialize)]
-struct Baseline {
+pub(crate) struct Baseline {
     layouts: Vec<(TableName, u64)>,
 }
 
 fn baseline_path(instance: &str) -> PathBuf {
-    directory(instance).join("table-layouts.json")
+    keys::TABLE_LAYOUTS.path(instance)
 }
 
 /// Changes with each schema change, and with a restart, which resets the server's counters.
@@ -65,10 +64,15 @@ fn activity(host: &Host<'_>, config: &Config) -> Result<String> {
 /// Called by each monitor that finds the server working.
 pub(super) fn check(pair: &PairHost<'_>) -> Result<()> {
     let host = &pair.host;
-    if !host.is_due("schema", INTERVAL)? || !pair.node().is_first()? {
+    if !host.resource().mark(keys::SCHEMA_LOOKED).is_due(INTERVAL)? || !pair.node().is_first()? {
         return Ok(());
     }
-    if host.is_marked(CHECKED, &activity(host, pair.config)?)? || host.try_lock(Guarded::Comparison)?.is_none() {
+    if host
+        .resource()
+        .mark(keys::SCHEMA_CHECKED)
+        .is(&activity(host, pair.config)?)?
+        || locks::try_take(pair.context, keys::COMPARISON_LOCK)?.is_none()
+    {
         return Ok(());
     }
     if !connect::local(pair.config, QUERY_TIMEOUT)?.observe()?.is_paired() {
@@ -96,7 +100,7 @@ fn run(env: Env) -> Result<()> {
     let context = Context::new(env, AGENT.params)?;
     let config = Config::from(&context)?;
     let pair = PairHost::open(&context, &config)?;
-    let Some(_lock) = pair.host.try_lock(Guarded::Comparison)? else {
+    let Some(_lock) = locks::try_take(pair.context, keys::COMPARISON_LOCK)? else {
         return Ok(());
     };
     let result = compare_changed(&pair);
@@ -124,11 +128,8 @@ fn compare_changed(pair: &PairHost<'_>) -> Result<()> {
         }
     }
     let layouts = layouts.into_iter().collect();
-    let json = serde_json::to_vec(&format::versioned(&Baseline { layouts }));
-    let json = json.map_err(|error| Error::os("encoding the tables' layouts", error))?;
-    files::private_directory(&directory(instance))?;
-    files::replace(&baseline_path(instance), &json)?;
-    pair.host.mark_as(CHECKED, &activity)
+    keys::TABLE_LAYOUTS.save(instance, &Baseline { layouts })?;
+    pair.host.resource().mark(keys::SCHEMA_CHECKED).set(&activity)
 }
 
 /// What another attempt would not overcome is a verdict, so that `baton status` reports it.

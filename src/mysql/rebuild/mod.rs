@@ -38,7 +38,6 @@ use super::server::dialect::{self, Family, Product};
 use super::server::{connect, daemon, launch, owner, tables};
 use super::state::{Condition, Cure};
 use crate::cluster::configuration::Resource;
-use crate::cluster::store::key;
 use crate::code::Code;
 use crate::error::{Error, Result};
 use crate::ocf::env::{Context, Env};
@@ -57,7 +56,7 @@ const FILES: &str = "copy-files";
 
 /// The recipient's request for a copy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Request {
+pub(crate) struct Request {
     /// The donor.
     from: String,
     /// Of the certificate with which the asking node answers.
@@ -80,12 +79,12 @@ pub(super) fn proof(config: &Config, fingerprint: &str) -> Result<Hmac<Sha256>> 
 
 /// The private attribute with a [`Request`].
 fn attribute(instance: &str) -> String {
-    key(instance, "copy")
+    crate::keys::COPY_REQUEST.name(instance)
 }
 
 /// The private attribute in which a donor says why it failed: the request's fingerprint, then the error.
 fn error_attribute(instance: &str) -> String {
-    key(instance, "copy-error")
+    crate::keys::COPY_ERROR.name(instance)
 }
 
 /// `mariadb-backup` keeps every tablespace open, and would inherit systemd's soft limit of 1,024 files.

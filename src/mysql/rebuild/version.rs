@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use super::Request;
 use crate::cluster::Cluster;
-use crate::cluster::store::key;
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::agent::upgrade::{NOTES, read_note};
 use crate::mysql::config::Config;
 use crate::mysql::server::daemon;
@@ -19,7 +19,7 @@ use crate::sys::deadline::Deadline;
 const LIMIT: Duration = Duration::from_secs(15);
 
 fn version_attribute(context: &Context) -> String {
-    key(&context.instance, "copy-version")
+    keys::COPY_VERSION.name(&context.instance)
 }
 
 /// On the donor, before the copy starts: an upgrade that ends later is not in the copy.

@@ -4,27 +4,23 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::cluster::configuration::Configuration;
-use crate::cluster::store::{encode, key};
+use crate::cluster::store::encode;
 use crate::cluster::{Cluster, Tools};
 use crate::error::Result;
 use crate::format;
+use crate::keys;
 use crate::mysql::state::{BackupReport, BackupReports, BackupSettings};
 use crate::sys::deadline::Deadline;
 
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// The cluster option with the settings, and the private attribute with a report.
-pub(crate) fn name(resource: &str) -> String {
-    key(resource, "backup")
-}
-
 /// None if backups are not set up.
 pub(crate) fn settings(cib: &Configuration, resource: &str) -> Result<Option<BackupSettings>> {
-    cib.stored(&name(resource))
+    keys::BACKUP_SETTINGS.read(cib, resource)
 }
 
 pub(crate) fn store_settings(tools: &Tools, resource: &str, settings: &BackupSettings) -> Result<()> {
-    cluster(tools, resource, "").store(&name(resource), settings)
+    cluster(tools, resource, "").store(&keys::BACKUP_SETTINGS.name(resource), settings)
 }
 
 /// By node. One that is offline, or whose report is unreadable, has none.
@@ -35,7 +31,7 @@ pub(crate) fn reports(tools: &Tools, resource: &str) -> Result<BTreeMap<String, 
 /// The same for a verdict, which must tell an unreadable report from a missing one.
 pub(crate) fn published(tools: &Tools, resource: &str) -> Result<BackupReports> {
     let mut reports = BackupReports::default();
-    for (node, text) in cluster(tools, resource, "").private_of_all(&name(resource))? {
+    for (node, text) in cluster(tools, resource, "").private_of_all(&keys::BACKUP_REPORT.name(resource))? {
         match format::value(text) {
             Ok(report) => _ = reports.by_node.insert(node, report),
             Err(defect) => reports.unreadable = Some(format!("the report of {node} is unreadable ({defect})")),
@@ -47,8 +43,8 @@ pub(crate) fn published(tools: &Tools, resource: &str) -> Result<BackupReports> 
 pub(crate) fn publish(tools: &Tools, resource: &str, node: &str, report: Option<&BackupReport>) -> Result<()> {
     let cluster = cluster(tools, resource, node);
     match report {
-        Some(report) => cluster.set_private(&name(resource), &encode(report)?),
-        None => cluster.delete_private(&name(resource)),
+        Some(report) => cluster.set_private(&keys::BACKUP_REPORT.name(resource), &encode(report)?),
+        None => cluster.delete_private(&keys::BACKUP_REPORT.name(resource)),
     }
 }
 

@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use super::crashes;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::store::{encode, key};
+use crate::cluster::store::encode;
 use crate::cluster::{Cluster, Tools};
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::verify::{TableName, Verdict};
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
-const OPTION: &str = "verified";
 /// How many tables each list names.
 const KEPT: usize = 30;
 const LIMIT: Duration = Duration::from_secs(60);
@@ -69,7 +69,7 @@ pub(crate) enum Scope {
 impl Record {
     /// If the record is unreadable, any table may differ.
     pub(crate) fn read(cib: &Configuration, resource: &str) -> Record {
-        let record = match cib.stored(&key(resource, OPTION)) {
+        let record = match keys::VERIFIED.read(cib, resource) {
             Ok(record) => record.unwrap_or_default(),
             Err(error) => Record {
                 has_more: true,
@@ -240,7 +240,7 @@ fn change(tools: &Tools, resource: &str, edit: impl FnOnce(&mut Record)) -> Resu
     let mut record = before.clone();
     edit(&mut record);
     if encode(&record)? != encode(&before)? || record.defect != before.defect {
-        cluster.store(&key(resource, OPTION), &record)?;
+        cluster.store(&keys::VERIFIED.name(resource), &record)?;
     }
     for node in before.crashes.keys().chain(record.crashes.keys()) {
         let time = record.crashes.get(node);

@@ -7,15 +7,15 @@ use std::collections::BTreeMap;
 
 use crate::cluster::Cluster;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::store::key;
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::config::Config;
 use crate::mysql::server::{recovery_files, tables};
 use crate::ocf::log;
 use crate::sys::clock;
 
 fn option(resource: &str, node: &str) -> String {
-    key(resource, &format!("crashed-{node}"))
+    format!("{}-{node}", keys::CRASHED.name(resource))
 }
 
 /// Called before a launch, which removes the signs of a crash.

@@ -188,6 +188,22 @@ impl Promotion {
     }
 }
 
+/// Whether the next promotion probably ends with the start of a virtual IP. The first one may come before there is any.
+pub(crate) fn expects_address(kept: &[Promotion]) -> bool {
+    kept.len() < 2 || kept.iter().any(Promotion::has_address)
+}
+
+/// Corrects the promotion that followed an epoch of another branch, and lacks its commits. Returns whether it had claimed a proof.
+pub(crate) fn retract_proof_after(history: &mut [Promotion], other_branch: &Epoch) -> bool {
+    match history.iter_mut().find(|next| next.at > other_branch.opened_at) {
+        Some(next) if next.proven => {
+            next.retract_proof(&other_branch.node);
+            true
+        }
+        Some(_) | None => false,
+    }
+}
+
 /// Adds a promotion to those that are kept; none if it is there already.
 pub(crate) fn with(mut kept: Vec<Promotion>, promotion: Promotion) -> Option<Vec<Promotion>> {
     if kept.iter().any(|known| known.epoch >= promotion.epoch) {

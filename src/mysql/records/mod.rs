@@ -3,6 +3,7 @@
 pub(crate) mod backup_state;
 pub(crate) mod comparisons;
 pub(crate) mod crashes;
+pub(crate) mod handover;
 pub(crate) mod history;
 mod phases;
 pub(crate) mod repairs;

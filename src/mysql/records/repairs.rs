@@ -5,9 +5,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::configuration::Configuration;
-use crate::cluster::store::key;
 use crate::cluster::{Cluster, Tools};
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
@@ -48,12 +48,13 @@ pub(crate) enum Action {
 }
 
 fn option(resource: &str, node: &str) -> String {
-    key(resource, &format!("repairs-{node}"))
+    format!("{}-{node}", keys::REPAIRS.name(resource))
 }
 
 /// An unreadable list is empty: nothing depends on it.
 fn of_node(cib: &Configuration, resource: &str, node: &str) -> Vec<Repair> {
-    cib.stored_list(&option(resource, node)).unwrap_or_default()
+    let repairs = keys::REPAIRS.parse(resource, cib.option(&option(resource, node)));
+    repairs.ok().flatten().unwrap_or_default()
 }
 
 /// Why the list of some node cannot be read.
@@ -61,7 +62,7 @@ pub(crate) fn unreadable(cib: &Configuration, resource: &str) -> Option<Error> {
     let nodes = cib.nodes();
     nodes
         .iter()
-        .find_map(|node| cib.stored_list::<Repair>(&option(resource, node)).err())
+        .find_map(|node| keys::REPAIRS.parse(resource, cib.option(&option(resource, node))).err())
 }
 
 /// Those of all nodes, newest first.

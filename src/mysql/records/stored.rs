@@ -2,12 +2,13 @@
 
 use super::history::Promotion;
 use crate::cluster::configuration::Configuration;
-use crate::cluster::store::{key, unreadable_option};
+use crate::cluster::store::unreadable_option;
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::state::{Epoch, format};
 
 pub(crate) fn epoch(configuration: &Configuration, resource: &str) -> Result<Option<Epoch>> {
-    let name = key(resource, "epoch");
+    let name = keys::EPOCH.name(resource);
     let Some(text) = configuration.option(&name) else {
         return Ok(None);
     };
@@ -16,7 +17,7 @@ pub(crate) fn epoch(configuration: &Configuration, resource: &str) -> Result<Opt
 }
 
 pub(crate) fn history(configuration: &Configuration, resource: &str) -> Result<Vec<Promotion>> {
-    configuration.stored_list(&key(resource, "history"))
+    Ok(keys::HISTORY.read(configuration, resource)?.unwrap_or_default())
 }
 
 /// The first cluster option that blocks all promotions.

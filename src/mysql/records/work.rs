@@ -12,10 +12,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::store::{self, key};
+use crate::cluster::store;
 use crate::cluster::{Cluster, Tools, attribute_daemon};
 use crate::error::{Error, Result};
 use crate::format;
+use crate::keys;
 use crate::mysql::state::RunningWork;
 pub(crate) use crate::mysql::state::WorkKind;
 use crate::ocf::env::Env;
@@ -42,18 +43,18 @@ struct WorkFile {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Lease {
+pub(crate) struct Lease {
     /// In seconds since 1970.
     renewed_at: i64,
     entries: Vec<Entry>,
 }
 
 fn attribute(resource: &str) -> String {
-    key(resource, "work")
+    keys::WORK.name(resource)
 }
 
 fn directory(resource: &str) -> PathBuf {
-    Path::new(files::RUN_DIRECTORY).join(format!("{resource}.work"))
+    keys::WORK_FILES.path(resource)
 }
 
 /// The work counts as running until this is dropped, or its process ends.
@@ -125,6 +126,11 @@ pub(crate) fn running(tools: &Tools, resource: &str, own_name: &str) -> Result<B
         by_node.entry(entry.node).or_default().push(entry.work);
     }
     Ok(by_node)
+}
+
+/// Whether a process on this node does any of that work.
+pub(crate) fn runs_here(resource: &str) -> bool {
+    local_entries(&directory(resource)).is_ok_and(|entries| !entries.is_empty())
 }
 
 impl Lease {

@@ -47,6 +47,10 @@ struct Prober {
     /// The end of the binary log at the last probe.
     binlog_end: Option<LogEnd>,
     acks: AckCounters,
+    /// The server's count at the last probe; none while it is read-only.
+    logged_transactions: Option<u64>,
+    /// Those that it has logged while it was writable.
+    transactions: u64,
     totals: Option<Work>,
 }
 
@@ -74,8 +78,8 @@ pub(crate) fn results(datadir: &Path) -> Vec<Probe> {
     }
 }
 
-/// Probes in a thread, until this process ends. `on_slow` gets the recent probes after a slow one.
-pub(crate) fn start(config: Config, server: Process, on_slow: impl FnMut(&[Probe]) + Send + 'static) {
+/// Probes in a thread, until this process ends.
+pub(crate) fn start(config: Config, server: Process) {
     let _ = files::remove(&results_file(&config.datadir));
     let prober = Prober {
         config,
@@ -89,19 +93,16 @@ pub(crate) fn start(config: Config, server: Process, on_slow: impl FnMut(&[Probe
         scratch_files: Vec::new(),
         binlog_end: None,
         acks: AckCounters::default(),
+        logged_transactions: None,
+        transactions: 0,
         totals: None,
     };
-    std::thread::spawn(move || prober.run(on_slow));
-}
-
-fn is_slow(probe: &Probe) -> bool {
-    probe
-        .ping_us
-        .is_none_or(|ping_us| probe.query_us.max(probe.write_us).max(ping_us) > NOTABLE_US)
+    std::thread::spawn(move || prober.run());
 }
 
 fn is_notable(probe: &Probe) -> bool {
-    is_slow(probe) || probe.ack_us > NOTABLE_US
+    let slowest = probe.query_us.max(probe.write_us).max(probe.ack_us);
+    probe.ping_us.is_none_or(|ping_us| slowest.max(ping_us) > NOTABLE_US)
 }
 
 fn scratch_file(directory: &Path) -> Option<File> {
@@ -114,7 +115,7 @@ fn scratch_file(directory: &Path) -> Option<File> {
 }
 
 impl Prober {
-    fn run(mut self, mut on_slow: impl FnMut(&[Probe])) {
+    fn run(mut self) {
         let (mut probes, mut stored_at) = (Vec::new(), 0);
         loop {
             let is_alert = probes.iter().rev().take(SHORT_INTERVALS).any(is_notable);
@@ -134,9 +135,6 @@ impl Prober {
                     &results_file(&self.config.datadir),
                     &serde_json::to_vec(&probes).unwrap_or_default(),
                 );
-                if is_slow(&probe) {
-                    on_slow(&probes);
-                }
             }
         }
     }
@@ -223,7 +221,11 @@ impl Prober {
         }
         probe.write_us = micros(began.elapsed());
         self.acks.is_waiting = false;
+        let earlier = self.logged_transactions.take();
         if is_writable {
+            let logged = probe::logged_transactions(session)?;
+            self.transactions += logged.saturating_sub(earlier.unwrap_or(logged));
+            self.logged_transactions = Some(logged);
             match probe::ack_counters(session) {
                 Err(Error::Unexpected { .. }) => {}
                 counters => self.acks = counters?,
@@ -263,7 +265,9 @@ impl Prober {
     fn count_work(&mut self) -> Work {
         let usage = self.server.usage();
         Work {
+            transactions: self.transactions,
             commits: self.acks.commits,
+            machine_cpu_ms: usage::machine_user_ms(),
             // Not the system time, which grows when memory is short.
             cpu_ms: usage.user_ms,
             disk_bytes: usage.disk_bytes,

@@ -62,3 +62,18 @@ mod tests {
         }
     }
 }
+
+impl Condition {
+    /// Puts unreadable state in front of whatever else is wrong on a node.
+    pub(crate) fn of_unreadable_state(problem: &str, other: Option<&Condition>) -> Condition {
+        Condition {
+            reason: match other {
+                Some(other) => format!("{problem}; {}", other.reason),
+                None => problem.to_owned(),
+            },
+            quarantined: other.is_some_and(|other| other.quarantined),
+            cure: Some(Cure::Repair),
+            code: Code::UnreadableState,
+        }
+    }
+}

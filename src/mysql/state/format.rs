@@ -1,7 +1,7 @@
 //! Reads the agent's record and epoch in each of their formats.
 
 use super::{Epoch, Record, format1};
-pub(crate) use crate::format::{Defect, list, value, versioned};
+pub(crate) use crate::format::{Defect, value, versioned};
 use crate::format::{check_format, current, parse};
 
 pub(crate) enum StoredRecord {

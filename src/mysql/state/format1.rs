@@ -166,7 +166,7 @@ impl OldRecord {
 
 /// The attribute from which a primary of format 1 reads a replica's request. Without it, that primary would never list an
 /// upgraded replica again, and its commits would block.
-#[derive(Serialize)]
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Standing {
     epoch: u64,
     /// The replica asks to be listed.

@@ -57,7 +57,7 @@ fn format_2_is_rewritten_with_every_field_unchanged() {
             &record(build, "unsynced", "n1", None),
             &value(build, "unsynced-record-n1"),
         );
-        let history: Vec<Promotion> = format::list(&text(build, "history")).unwrap();
+        let history: Vec<Promotion> = crate::format::list(&text(build, "history")).unwrap();
         is_rewritten_whole(&history[0], &value(build, "history")[0]);
         let acker: AckerStatus = format::value(text(build, "acker")).unwrap();
         is_rewritten_whole(&acker, &value(build, "acker"));
@@ -155,7 +155,7 @@ fn the_state_of_08f3bee_opens_whole() {
     for node in ["n1", "n2"] {
         opens_whole::<Record>(&format!("{build}/record-{node}"));
     }
-    let history: Vec<Promotion> = format::list(&text(build, "history")).unwrap();
+    let history: Vec<Promotion> = crate::format::list(&text(build, "history")).unwrap();
     is_rewritten_whole(&history[1], &value(build, "history")[1]);
     assert_eq!(opens_whole::<Condition>("08f3bee-single/condition").code, Code::Other);
     assert_eq!(opens_whole::<Condition>("08f3bee-dual/condition").code, Code::Conflict);

@@ -1,8 +1,11 @@
 //! How quickly a node responds, as its watcher measures it and its agent publishes it: plain data.
 
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+
+use super::Epoch;
 
 /// One round of probes, and what has happened since the previous one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,10 +28,15 @@ pub(crate) struct Probe {
 
 /// A total, a difference or a rate per second.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct Work {
+    /// Those written to the binary log, also without semi-sync.
+    pub(crate) transactions: u64,
     /// Those that a replica has acknowledged.
     pub(crate) commits: u64,
     pub(crate) cpu_ms: u64,
+    /// Of all processes.
+    pub(crate) machine_cpu_ms: u64,
     pub(crate) disk_bytes: u64,
     pub(crate) network_bytes: u64,
     pub(crate) binlog_bytes: u64,
@@ -37,6 +45,8 @@ pub(crate) struct Work {
 impl Work {
     pub(crate) fn combine(self, other: Work, operation: impl Fn(u64, u64) -> u64) -> Work {
         Work {
+            transactions: operation(self.transactions, other.transactions),
+            machine_cpu_ms: operation(self.machine_cpu_ms, other.machine_cpu_ms),
             commits: operation(self.commits, other.commits),
             cpu_ms: operation(self.cpu_ms, other.cpu_ms),
             disk_bytes: operation(self.disk_bytes, other.disk_bytes),
@@ -73,7 +83,7 @@ pub(crate) enum Speed {
     Unsteady,
     /// The probes have been slow for a while.
     Slow(Bottleneck),
-    /// The same on a primary that commits less than before, although no load explains it.
+    /// The same on a primary that has lost most of its commits, although its own load does not explain that.
     Failing(Bottleneck),
 }
 
@@ -88,8 +98,52 @@ pub(crate) struct Latency {
     pub(crate) has_slow_replica: bool,
     /// This primary's commits do not wait for its slow replicas.
     pub(crate) excludes_replicas: bool,
-    /// This replica has no problem that speaks against its promotion.
-    pub(crate) is_ready: bool,
-    /// This node has recently given up the primary role, because it was slow.
+    /// This primary has been failing for a while, so a replica should take over.
+    pub(crate) needs_handover: bool,
+    /// This failing primary lacks CPU because other processes use it.
+    pub(crate) has_busy_neighbours: bool,
+    /// This replica was failing as primary, and has not been fast since.
     pub(crate) has_handed_over: bool,
+}
+
+impl Latency {
+    /// Whether only the figures differ.
+    pub(crate) fn has_same_verdict(&self, other: &Latency) -> bool {
+        let with_other_figures = Latency {
+            probe_us: other.probe_us,
+            ack_us: other.ack_us,
+            ..*self
+        };
+        with_other_figures == *other
+    }
+}
+
+/// A primary's decision not to wait for slow replicas. All times are uptimes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Reaction {
+    pub(crate) at: Duration,
+    pub(crate) epoch: u64,
+    pub(crate) repetitions: u32,
+}
+
+/// What an agent remembers about its speed between two monitors.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct SpeedMemory {
+    pub(crate) published: Option<Latency>,
+    /// This primary's load when it was last usual, and the epoch of that.
+    pub(crate) usual_load: Option<(u64, Work)>,
+    pub(crate) exclusion: Option<Reaction>,
+}
+
+impl SpeedMemory {
+    /// None if this primary has been slow ever since its promotion.
+    pub(crate) fn usual_load_in(&self, epoch: &Epoch) -> Option<Work> {
+        let (number, load) = self.usual_load?;
+        (number == epoch.number).then_some(load)
+    }
+
+    pub(crate) fn exclusion_in(&self, epoch: &Epoch) -> Option<Reaction> {
+        self.exclusion.filter(|last| last.epoch == epoch.number)
+    }
 }

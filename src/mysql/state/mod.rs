@@ -7,6 +7,7 @@ mod backup;
 mod condition;
 mod epoch;
 mod events;
+mod failing_jobs;
 pub(crate) mod format;
 pub(crate) mod format1;
 #[cfg(test)]
@@ -33,8 +34,9 @@ pub(crate) use backup::{
 pub(crate) use condition::{ActionFailure, Condition, Cure, FailedAction};
 pub(crate) use epoch::{Epoch, EpochId};
 pub(crate) use events::{Event, EventStatus, RecordedEvents};
+pub(crate) use failing_jobs::FailingJobs;
 pub(crate) use hooks::{Hook, HookFailure};
-pub(crate) use latency::{Bottleneck, Latency, Probe, Speed, Work};
+pub(crate) use latency::{Bottleneck, Latency, Probe, Reaction, Speed, SpeedMemory, Work};
 pub(crate) use notices::{DiskUsage, Notices, StoppedEvent};
 pub(crate) use record::{Acker, Damage, Record, RelayLog, Risk, Role, Series};
 pub(crate) use report::{CRASH_WINDOW_MINUTES, FileDamage, NodeReport, REPEATED_CRASHES};

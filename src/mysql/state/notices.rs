@@ -22,6 +22,9 @@ pub(crate) struct Notices {
     pub(crate) is_short_of_space: bool,
     /// Why this primary cannot record the status of its events.
     pub(crate) events_error: Option<String>,
+    /// The monitor's safety work that keeps failing, as sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) failing_checks: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

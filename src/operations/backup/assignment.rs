@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use crate::cluster::topology::Topology;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::admin::damage;
 use crate::mysql::backup::archive::Archive;
 use crate::mysql::backup::archiver::{self, Assignment};
 use crate::mysql::backup::{BackupSettings, take};
 use crate::mysql::records::comparisons::Record;
 use crate::mysql::records::stored;
-use crate::mysql::{score, state_directory};
-use crate::sys::files;
+use crate::mysql::score;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Source {
@@ -73,13 +73,11 @@ pub(crate) fn assignment(
 /// Creates this node's directory once for each `baton backup setup`. If it vanishes later, a file system is not mounted.
 pub(crate) fn prepare_directory(context: &ClusterContext, settings: &BackupSettings) -> Result<PathBuf> {
     let root = settings.directory.join(&context.resource.id).join(&context.own_name);
-    let note = state_directory(&context.resource.id).join("backup-revision");
     let revision = format!("{} {}", settings.id, settings.revision);
-    if files::read(&note)?.as_deref() != Some(revision.as_bytes()) {
+    if keys::BACKUP_REVISION.load(&context.resource.id)?.as_ref() != Some(&revision) {
         take::require_outside_data(&context.resource, &root)?;
         Archive::create(&root)?;
-        files::private_directory(&state_directory(&context.resource.id))?;
-        files::replace(&note, revision.as_bytes())?;
+        keys::BACKUP_REVISION.save(&context.resource.id, &revision)?;
     }
     if !Archive::exists(&root) {
         return Err(Error::State(format!(

@@ -17,6 +17,7 @@ use std::path::PathBuf;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::keys;
 use crate::mysql::backup::{BackupSettings, directory, take};
 use crate::mysql::records::backup_state;
 use crate::operations::consent::{Consent, end_dry_run};
@@ -166,7 +167,7 @@ fn stop(context: &ClusterContext, consent: Consent) -> Result<Health> {
     if let Some(health) = consent.declined("Stop the backups?")? {
         return Ok(health);
     }
-    let name = backup_state::name(&context.resource.id);
+    let name = keys::BACKUP_SETTINGS.name(&context.resource.id);
     context.change().set_own_option(&name, None)?;
     output::say("Backups are stopped.");
     Ok(Health::Fine)

@@ -10,13 +10,14 @@ use crate::cluster::configuration::{Configuration, discarded_attribute};
 use crate::cluster::topology::Topology;
 use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result, seconds};
+use crate::keys;
 use crate::mysql::admin::damage;
 use crate::mysql::dual_primary::resolve;
+use crate::mysql::heals_itself;
 use crate::mysql::rebuild::{self, OldData, Transfer};
 use crate::mysql::records::comparisons;
 use crate::mysql::records::repairs::{self, Action};
 use crate::mysql::records::work::{self, WorkKind};
-use crate::mysql::{heals_itself, state_directory};
 use crate::operations::peer;
 use crate::operations::standby::{pause_as, pause_now};
 use crate::output::{self, Bar};
@@ -30,7 +31,7 @@ const CANCEL_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 pub(crate) fn try_lock(context: &ClusterContext) -> Result<Option<Lock>> {
     let directory = Path::new(files::RUN_DIRECTORY);
     files::private_directory(directory)?;
-    let lock = Lock::try_take(&directory.join(format!("{}.rebuild.lock", context.resource.id)))?;
+    let lock = Lock::try_take(&keys::REBUILD_LOCK.path(&context.resource.id))?;
     if lock.is_some() {
         // A cancellation was meant for the previous holder.
         files::remove(&cancel_file(context))?;
@@ -40,12 +41,12 @@ pub(crate) fn try_lock(context: &ClusterContext) -> Result<Option<Lock>> {
 
 /// Exists while an automatic rebuild is unfinished, and has its cause.
 pub(crate) fn marker(context: &ClusterContext) -> PathBuf {
-    state_directory(&context.resource.id).join("automatic-rebuild")
+    keys::AUTOMATIC_REBUILD.path(&context.resource.id)
 }
 
 /// Asks the running rebuild to end.
 pub(super) fn cancel_file(context: &ClusterContext) -> PathBuf {
-    Path::new(files::RUN_DIRECTORY).join(format!("{}.rebuild.cancel", context.resource.id))
+    keys::REBUILD_CANCELED.path(&context.resource.id)
 }
 
 /// The caller holds the lock, and ends the standby afterwards.

@@ -1,13 +1,10 @@
 //! This node's automatic rebuilds since the last manual one. They stop when they keep failing or recurring.
 
-use std::path::PathBuf;
-
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::store;
 use crate::context::ClusterContext;
 use crate::error::Result;
-use crate::mysql::state_directory;
+use crate::keys;
 use crate::sys::files;
 
 const MAX_PER_WEEK: usize = 3;
@@ -28,13 +25,9 @@ pub(crate) struct Journal {
     pub(crate) replaced_page: Option<String>,
 }
 
-fn path(context: &ClusterContext) -> PathBuf {
-    state_directory(&context.resource.id).join("rebuilds.json")
-}
-
 impl Journal {
     pub(crate) fn load(context: &ClusterContext) -> Result<Journal> {
-        Ok(store::load_file(&path(context))?.unwrap_or_default())
+        Ok(keys::REBUILDS.load(&context.resource.id)?.unwrap_or_default())
     }
 
     pub(crate) fn update(context: &ClusterContext, change: impl FnOnce(&mut Journal)) -> Result<()> {
@@ -44,11 +37,11 @@ impl Journal {
         if journal == before {
             return Ok(());
         }
-        store::save_file(&path(context), &journal)
+        keys::REBUILDS.save(&context.resource.id, &journal)
     }
 
     pub(super) fn reset(context: &ClusterContext) -> Result<()> {
-        files::remove(&path(context))
+        files::remove(&keys::REBUILDS.path(&context.resource.id))
     }
 
     pub(crate) fn has_attempts(&self) -> bool {

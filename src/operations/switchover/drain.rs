@@ -18,6 +18,7 @@ use crate::error::{Error, Result, seconds};
 use crate::floating_ip::{self, Relay};
 use crate::health::Health;
 use crate::health::snapshot::{DIRECTORY, drain_file};
+use crate::keys;
 use crate::mysql::admin::drain::Drain;
 use crate::mysql::records::stored;
 use crate::output;
@@ -97,7 +98,7 @@ pub(crate) fn here(context: &mut ClusterContext, to: &str, standby: Standby) -> 
     let notice = Notice::give(&context.resource.id)?;
     // The successor's history counts the pause from Pacemaker's log of this.
     let (name, now) = (
-        format!("baton-{}-draining", context.resource.id),
+        keys::DRAINING.name(&context.resource.id),
         clock::unix_millis().to_string(),
     );
     context.change().set_private(&name, &now)?;

@@ -6,24 +6,22 @@ mod task;
 mod upkeep;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::ErrorLog;
 use super::context_cache::ContextCache;
-use crate::cluster::store;
 use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::backups::{Reports, to_mirror};
+use crate::keys;
 use crate::mysql::backup::archive::{Archive, Backup};
 use crate::mysql::backup::archiver::Assignment;
 use crate::mysql::backup::take::Partial;
 use crate::mysql::backup::{BackupReport, BackupSettings, MirrorRequest, copy_back, directory, plan};
 use crate::mysql::records::work::WorkKind;
 use crate::mysql::records::{backup_state, work};
-use crate::mysql::state_directory;
 use crate::operations::backup::assignment::{assignment, is_healthy_replica, prepare_directory, source};
 use crate::operations::backup::destination::SCRATCH_NAMES;
 use crate::sys::clock;
@@ -82,7 +80,7 @@ struct Service {
 
 /// The last run of the shipping command that succeeded.
 #[derive(Serialize, Deserialize)]
-struct Shipped {
+pub(crate) struct Shipped {
     /// [`BackupSettings::id`].
     id: String,
     command: String,
@@ -184,7 +182,7 @@ impl Service {
         let has_scratch =
             |name: &&str| directory::exists_in_workspace(&settings.directory, &format!("{name}-{}", context.own_name));
         // An unreadable record claims no off-site copy.
-        let shipped = store::load_file::<Shipped>(&shipped_file(context)).ok().flatten();
+        let shipped = keys::SHIPPED.load(&context.resource.id).ok().flatten();
         let shipped = shipped.filter(|it| it.id == settings.id && settings.ship.as_ref() == Some(&it.command));
         BackupReport {
             request: settings.request,
@@ -304,7 +302,7 @@ impl Service {
                 .map(plan::Period::until)
                 .max()
         {
-            let (root, file) = (archive.root.clone(), shipped_file(context));
+            let root = archive.root.clone();
             let shipped = Shipped {
                 id: settings.id.clone(),
                 command,
@@ -315,12 +313,8 @@ impl Service {
             self.shipping.start(move |shared| {
                 let _work = work::begin(&resource, &node, WorkKind::Shipping);
                 task::ship(&shipped.command, &root, shared)?;
-                store::save_file(&file, &shipped)
+                keys::SHIPPED.save(&resource, &shipped)
             });
         }
     }
-}
-
-fn shipped_file(context: &ClusterContext) -> PathBuf {
-    state_directory(&context.resource.id).join("shipped.json")
 }

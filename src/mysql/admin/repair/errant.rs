@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use super::{Keep, Replica};
 use crate::error::Result;
-use crate::mysql::agent::host::locks::Guarded;
+use crate::keys;
+use crate::mysql::agent::{audit, locks};
 use crate::mysql::decide::audit::passed_errant;
 use crate::mysql::decide::repair::{is_every_errant, is_harmless, without_errant};
 use crate::mysql::gtid::{GtidState, Position};
@@ -97,8 +98,8 @@ impl Replica {
     /// they were shown.
     pub(crate) fn remove_errant(&self, errant: &Errant, keep: Keep) -> Result<Option<String>> {
         let host = self.host()?;
-        let _role_lock = host.lock(Guarded::Role)?;
-        let positions_lock = host.lock(Guarded::Positions)?;
+        let _role_lock = locks::take(&self.context, keys::ROLE_LOCK)?;
+        let positions_lock = locks::take(&self.context, keys::POSITIONS_LOCK)?;
         let server = self.observe()?;
         if reset_costs_proof(&server) || without_errant(&server, &host.record()?).is_none() {
             return Ok(None);
@@ -125,7 +126,7 @@ impl Replica {
         let kept = log_files::keep(Path::new(&server.binlog_base), keep)?;
         rescue.restart_binlog(&clean)?;
         // Last: after an interruption, the next audit finds the lost position.
-        host.forget_sample()?;
+        audit::forget_sample(&host.resource())?;
         Ok(Some(kept))
     }
 }

@@ -17,9 +17,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
+use crate::cluster::key::state_directory;
 use crate::error::{Error, Result};
-use crate::mysql::agent::host::locks::Guarded;
-use crate::mysql::agent::host::{Host, directory};
+use crate::keys;
+use crate::mysql::agent::host::Host;
+use crate::mysql::agent::locks;
 use crate::mysql::config::{self, Config};
 pub(crate) use crate::mysql::decide::dispensable::Surplus;
 pub(crate) use crate::mysql::decide::repair::Refusal;
@@ -190,7 +192,7 @@ impl Replica {
 
     /// Where the rows are kept that were replaced.
     pub(crate) fn archive(&self) -> PathBuf {
-        directory(&self.context.instance).join("replaced-rows.sql")
+        keys::REPLACED_ROWS.path(&self.context.instance)
     }
 
     /// Makes room for the primary's row, and starts the applier. Returns where the binary log will have the row; none if the
@@ -199,7 +201,7 @@ impl Replica {
     /// # Errors
     /// When the row cannot be kept, or this account may not remove it: then it is still there.
     pub(crate) fn remove(&self, conflict: &Conflict) -> Result<Option<Place>> {
-        let _lock = self.host()?.lock(Guarded::Role)?;
+        let _lock = locks::take(&self.context, keys::ROLE_LOCK)?;
         if !matches!(self.look()?, Ok(Some(now)) if now == *conflict) {
             return Ok(None);
         }
@@ -227,7 +229,7 @@ impl Replica {
 
     fn keep(&self, insert: &str) -> Result<()> {
         let path = self.archive();
-        files::private_directory(&directory(&self.context.instance))?;
+        files::private_directory(&state_directory(&self.context.instance))?;
         let text = format!("-- {}\n{insert}\n", clock::utc_stamp());
         let written = files::append_regular(&path).and_then(|mut file| {
             file.write_all(text.as_bytes())?;

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
-use crate::mysql::agent::host::{Host, UnreadableAttribute};
+use crate::mysql::agent::host::Host;
+use crate::mysql::agent::{history, recover};
 use crate::mysql::config;
-use crate::mysql::node::ClusterState;
+use crate::mysql::node::{ClusterState, StoredState, UnreadableAttribute};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -35,14 +36,14 @@ pub(crate) fn plan(resource: &Resource, node: &str) -> Result<Vec<(String, Fix)>
         plan.push((error.to_string(), Fix::Record));
     }
     if let Some(error) = host.epoch().err().filter(Error::is_unreadable) {
-        let fix = match host.promoted_node()? {
+        let fix = match recover::promoted_node(&host.resource())? {
             None => Fix::ResetEpoch,
             Some(primary) if primary == node => Fix::RestoreEpoch,
             Some(primary) => return Err(Error::State(format!("{error}; first run: baton repair {primary}"))),
         };
         plan.push((error.to_string(), fix));
     }
-    if let Some(error) = host.history().err().filter(Error::is_unreadable) {
+    if let Some(error) = history::read(&host.resource()).err().filter(Error::is_unreadable) {
         plan.push((error.to_string(), Fix::History));
     }
     // A replica's rows can be repaired while Pacemaker is down.
@@ -66,10 +67,10 @@ pub(crate) fn apply(resource: &Resource, node: &str, fix: &Fix) -> Result<Option
     let host = Host::open(&context, &config, None)?;
     let backup = match fix {
         Fix::Record => host.set_record_aside(),
-        Fix::History => host.reset_history(),
-        Fix::RestoreEpoch => host.restore_epoch(),
-        Fix::ResetEpoch => host.reset_epoch(),
-        Fix::Attribute(attribute) => host.reset_attribute(&attribute.name, &attribute.content),
+        Fix::History => recover::reset_history(&host.resource()),
+        Fix::RestoreEpoch => recover::restore_epoch(&host.resource()),
+        Fix::ResetEpoch => recover::reset_epoch(&host.resource()),
+        Fix::Attribute(attribute) => recover::reset_attribute(&host.resource(), attribute),
     };
     backup.map(Some)
 }

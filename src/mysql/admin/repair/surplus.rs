@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::{QUERY_TIMEOUT, Replica};
+use crate::cluster::key::state_directory;
 use crate::error::Result;
-use crate::mysql::agent::host::directory;
 use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, compare, is_covered, judge, was_succeeded};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::{binlog_copy, log_events, log_files, observe};
@@ -58,7 +58,7 @@ impl Replica {
         }
         let surplus = judge(&extras, &record, &epoch, &self.memory_tables()?);
         if let Some(Surplus::Uncommitted(_)) = surplus {
-            binlog_copy::copy_transactions(&directory(&self.context.instance), &record, &starts)?;
+            binlog_copy::copy_transactions(&state_directory(&self.context.instance), &record, &starts)?;
         }
         Ok(surplus)
     }

@@ -3,18 +3,18 @@
 mod pages;
 mod pool;
 
-use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::configuration::Resource;
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::config::{self, Config};
 use crate::mysql::server::connect;
 use crate::mysql::server::connection::Connection;
 use crate::sys::deadline::Deadline;
-use crate::sys::files::{Lock, RUN_DIRECTORY};
+use crate::sys::files::Lock;
 use pages::{Pages, Tier};
 use pool::Pool;
 
@@ -51,7 +51,7 @@ impl Warmup {
 
     /// The service and a switchover use the same dump file and the same variables.
     fn lock(&self, deadline: Deadline) -> Result<Lock> {
-        let path = Path::new(RUN_DIRECTORY).join(format!("{}.warmup.lock", self.resource));
+        let path = keys::WARMUP_LOCK.path(&self.resource);
         deadline.poll("another warm-up", LOCK_POLL_INTERVAL, || Lock::try_take(&path))
     }
 

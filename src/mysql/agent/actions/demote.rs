@@ -10,6 +10,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 
 use crate::error::{Error, Result};
+use crate::mysql::agent::connectivity;
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::node::Database;
 use crate::mysql::state::{Answer, Disk, Liveness, Record, Role, Seen, Server};
@@ -42,7 +43,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
                     &format!("the disk is full ({place}), so commits in progress cannot finish"),
                 );
             }
-            if server.semi_sync.waiting > 0 && resource.cluster.connectivity().is_cut_off() {
+            if server.semi_sync.waiting > 0 && connectivity::last(resource).is_cut_off() {
                 return kill(
                     resource,
                     "this node is cut off, so commits in progress may never reach a replica",

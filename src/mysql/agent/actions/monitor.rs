@@ -7,12 +7,16 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::error::{Error, Result};
+use crate::keys;
+use crate::mysql::agent::connectivity;
+use crate::mysql::agent::publish;
 use crate::mysql::agent::replication::ackers::{self, Checked};
 use crate::mysql::agent::replication::detached::{
     corrupt_event, defers_following, find_primary, has_stopped, is_left_behind, is_orphaned, needs_primary,
 };
 use crate::mysql::agent::replication::{acknowledge, handover, own_tables, survivors};
 use crate::mysql::agent::resource::Resource;
+use crate::mysql::agent::slowness;
 use crate::mysql::decide::monitor::{Prospect, Readable, Score, Verdict, View, report};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::decide::start::risk;
@@ -70,7 +74,7 @@ fn probe(resource: &Resource<'_>, record: &Record, seen: &Seen) -> Result<Outcom
     if resource.is_clustered()
         && verdict.code == OcfCode::RunningPromoted
         && let Score::Set(score) = verdict.score
-        && let Err(error) = resource.cluster.set_score(Some(score))
+        && let Err(error) = publish::score(resource, Some(score))
     {
         log::warning(&format!("cannot restore this primary's promotion score: {error}"));
     }
@@ -95,7 +99,7 @@ fn view<'a>(resource: &'a Resource<'_>, seen: &'a Seen, record: &'a Record) -> V
             .then(|| handover::full_disk(resource, record))
             .flatten(),
         mistake: resource.config.mistake.as_deref(),
-        connectivity: resource.cluster.connectivity(),
+        connectivity: connectivity::last(resource),
     }
 }
 
@@ -141,7 +145,7 @@ fn at_work(resource: &Resource<'_>, record: &Record, seen: Seen) -> Result<Outco
         blocked,
         ..view(resource, &seen, record)
     });
-    Ok(publish(resource, verdict))
+    Ok(publish_verdict(resource, verdict))
 }
 
 /// Follows the primary if there is one, and else finds out whether this node could be promoted. `follows`: unless somebody stopped it
@@ -154,7 +158,7 @@ fn without_primary(resource: &Resource<'_>, record: &Record, seen: Seen, follows
                 not_following: record.quarantined.then_some(Reason::Quarantined),
                 ..view(resource, &seen, record)
             });
-            return Ok(publish(resource, unasked(verdict, &error)));
+            return Ok(publish_verdict(resource, unasked(verdict, &error)));
         }
     };
     let primary = epoch.as_ref().filter(|_| follows);
@@ -191,7 +195,7 @@ fn without_primary(resource: &Resource<'_>, record: &Record, seen: Seen, follows
         None => verdict,
         Some(error) => unasked(verdict, &error),
     };
-    Ok(publish(resource, verdict))
+    Ok(publish_verdict(resource, verdict))
 }
 
 /// "Start n1" would mislead somebody who sees that n1 runs: the network may be broken, or the account.
@@ -212,7 +216,7 @@ fn note_risk(resource: &Resource<'_>, record: &Record, server: &Server) -> Resul
     }
     let found = risk(server, &resource.store.boot_id()?);
     let setting = found.as_ref().map_or("", |risk| &risk.setting);
-    let is_lasting = resource.store.unchanged_for("risk", setting)? >= SYNCED;
+    let is_lasting = resource.mark(keys::RISK).unchanged_for(&setting.to_owned())? >= SYNCED;
     let severity = |risk: &Option<Risk>| risk.as_ref().map(Risk::severity);
     // A worse one counts at once.
     if severity(&found) > severity(&record.risk) || is_lasting && found != record.risk {
@@ -240,7 +244,7 @@ fn blocked_applier(resource: &Resource<'_>, server: &Server) -> Result<Option<Re
         true => server.gtids.resume_position().to_string(),
         false => String::new(),
     };
-    if resource.store.unchanged_for("applying", &position)?.is_zero() || !is_busy {
+    if resource.mark(keys::APPLYING).unchanged_for(&position)?.is_zero() || !is_busy {
         return Ok(None);
     }
     let lock = resource.server.connect()?.lock_blocking_applier()?;
@@ -255,7 +259,7 @@ fn check_acknowledgements(resource: &Resource<'_>, record: &Record, seen: Seen) 
     };
     let checked = match record.role {
         Role::Primary if !server.read_only => {
-            resource.cluster.refresh_latency();
+            slowness::refresh(resource);
             note_risk(resource, record, server).and_then(|()| ackers::check(resource, server, &BTreeSet::new()))
         }
         Role::Replica if server.read_only && server.link.is_some() => {
@@ -290,12 +294,12 @@ fn cannot_follow(seen: &Seen, record: &Record, epoch: Option<&Epoch>, error: &Er
 }
 
 /// Writes what is wrong, the score, and whether applications may read here; returns the outcome.
-fn publish(resource: &Resource<'_>, verdict: Verdict) -> Outcome {
+fn publish_verdict(resource: &Resource<'_>, verdict: Verdict) -> Outcome {
     let condition = verdict.reason.as_ref().map(Reason::condition);
-    let told = resource.cluster.publish_condition(condition.as_ref());
+    let told = publish::condition(resource, condition.as_ref());
     // After the condition, also if that failed: Pacemaker acts on it at once.
     let scored = match verdict.score {
-        Score::Set(score) => resource.cluster.set_score(Some(score)).map(drop),
+        Score::Set(score) => publish::score(resource, Some(score)).map(drop),
         Score::Withdraw => withdraw_score(resource, verdict.reason.as_ref()),
         Score::Keep => Ok(()),
     };
@@ -314,13 +318,11 @@ fn publish(resource: &Resource<'_>, verdict: Verdict) -> Outcome {
 /// would abort the transition that promotes it.
 fn publish_readable(resource: &Resource<'_>, readable: Readable) -> Result<()> {
     let is_disconnected = readable == Readable::Disconnected;
-    let duration = resource
-        .store
-        .unchanged_for("disconnected", &is_disconnected.to_string());
+    let duration = resource.mark(keys::DISCONNECTED).unchanged_for(&is_disconnected);
     if is_disconnected && duration.is_ok_and(|duration| duration < resource.config.policy.max_lag) {
         return Ok(());
     }
-    let stops = resource.store.announced_stops().unwrap_or_default();
+    let stops = resource.announced_stops().unwrap_or_default();
     let is_stopping = stops.contains(resource.cluster.own_name());
     resource.cluster.set_readable(readable == Readable::Yes && !is_stopping)
 }
@@ -329,7 +331,7 @@ fn publish_readable(resource: &Resource<'_>, readable: Readable) -> Result<()> {
 /// heard the monitor's outcome meanwhile, it would begin anew, sometimes after a second of sleep (`do_pe_invoke_callback`).
 /// The same holds if the crash watcher has just withdrawn the score.
 fn withdraw_score(resource: &Resource<'_>, reason: Option<&Reason>) -> Result<()> {
-    if !resource.cluster.set_score(None)? {
+    if !publish::score(resource, None)? {
         return Ok(());
     }
     let reason = reason.map_or_else(|| "the server is gone".to_owned(), Reason::to_string);

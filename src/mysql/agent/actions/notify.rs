@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use super::undemoted::has_ended;
 use crate::error::{Error, Result};
+use crate::mysql::agent::connectivity;
 use crate::mysql::agent::replication::{ackers, acknowledge, follow};
 use crate::mysql::agent::resource::Resource;
+use crate::mysql::agent::{history, slowness};
 use crate::mysql::decide::completeness::{incompleteness, reported_gtids};
 use crate::mysql::state::{
     Answer, Epoch, ErrantRange, Liveness, PositionReport, Record, ReportedPosition, Role, Seen, Server,
@@ -32,7 +34,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
         Some(Moment::PostPromote) => after_promotion(resource),
         Some(Moment::PreStop) => before_stop(resource)?,
         Some(Moment::PostStart | Moment::PostStop) => {
-            resource.store.announce_stops(&[])?;
+            resource.announce_stops(&[])?;
             check_replicas(resource, &resource.context.notify.stopped())?;
         }
         Some(Moment::PreDemote) => before_demotion(resource)?,
@@ -51,7 +53,7 @@ fn report_position(resource: &Resource<'_>) -> Result<()> {
     }
     match position(resource, epoch.as_ref()) {
         Ok((position, number)) => resource.cluster.report_position(&PositionReport {
-            has_restarted: false,
+            has_restarted: history::has_restarted_since(resource, epoch.as_ref().map_or(0, |epoch| epoch.number)),
             other_branch: resource.store.record()?.other_branch(epoch.as_ref()),
             epoch: epoch.map_or(0, |epoch| epoch.number),
             position,
@@ -106,12 +108,12 @@ fn position(resource: &Resource<'_>, epoch: Option<&Epoch>) -> Result<(ReportedP
 }
 
 /// A new number, because this node will change its source. It keeps its number if it is connected to the next primary already,
-/// from a time when that was primary before.
+/// from a time when that was primary before. With 0, the first commits of that primary do not wait for this node.
 fn next_number(resource: &Resource<'_>, server: &Server, record: &Record, epoch: Option<&Epoch>) -> u64 {
     let next_primary = resource.context.notify.primary_after();
     let stays = next_primary.is_some() && resource.source_of(server).as_deref() == next_primary;
     let failed = server.link.as_ref().is_some_and(|link| link.applier_error.is_some());
-    if !resource.config.policy.semi_sync || failed {
+    if !resource.config.policy.semi_sync || failed || slowness::would_delay_successor(resource) {
         0
     } else if stays && record.acker.has_all_received(server) {
         record.acker.number
@@ -143,7 +145,7 @@ fn after_promotion(resource: &Resource<'_>) {
         return;
     }
     let followed = log::phase("follow", || {
-        if resource.cluster.connectivity().is_cut_off() {
+        if connectivity::last(resource).is_cut_off() {
             resource.cluster.ask(primary, ASK_WHILE_CUT_OFF)?;
         }
         follow::run(resource, primary, resource.cluster.epoch()?.as_ref())
@@ -186,18 +188,18 @@ fn note_late_transactions(resource: &Resource<'_>) -> Result<()> {
 fn before_stop(resource: &Resource<'_>) -> Result<()> {
     let notify = &resource.context.notify;
     if notify.primary_now().is_none() {
-        return resource.store.announce_stops(&[]);
+        return resource.announce_stops(&[]);
     }
     // Not restarts: after a parameter change, Pacemaker announces one for each replica, and then only reloads it.
     let stopped = notify.stopped();
-    resource.store.announce_stops(&stopped)?;
+    resource.announce_stops(&stopped)?;
     if stopped.iter().any(|node| node == resource.cluster.own_name()) {
         return resource.cluster.set_readable(false);
     }
     let checked = check_replicas(resource, &[]);
     // On a slow node, the announcement has expired by now. A monitor would undo the change before Pacemaker has recalculated
     // its transition, and the stop would never begin.
-    resource.store.announce_stops(&stopped).and(checked)
+    resource.announce_stops(&stopped).and(checked)
 }
 
 /// The primary checks its list at once. `stopped` are the nodes whose server was just stopped or fenced.

@@ -6,6 +6,9 @@
 use std::time::Duration;
 
 use crate::error::{During, Error, Result};
+use crate::keys;
+use crate::mysql::agent::hooks;
+use crate::mysql::agent::publish;
 use crate::mysql::agent::replication::{acknowledge, source, survivors};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::candidacy::Candidacy;
@@ -41,7 +44,7 @@ pub(crate) fn run(resource: &Resource<'_>) -> Result<Outcome> {
     let outcome = promote(resource);
     let promoted = outcome.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success);
     // With its score, Pacemaker would promote this node again at once. A monitor sets it when a promotion would succeed.
-    if !promoted && let Err(error) = resource.cluster.set_score(None) {
+    if !promoted && let Err(error) = publish::score(resource, None) {
         log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
     }
     outcome
@@ -71,7 +74,7 @@ fn promote(resource: &Resource<'_>) -> Result<Outcome> {
         }
         Ruling::Allowed(proof) => log::phase("open", || open(resource, database.as_mut(), &candidacy, proof))?,
     }
-    if let Err(error) = resource.cluster.set_score(Some(score::PRIMARY)) {
+    if let Err(error) = publish::score(resource, Some(score::PRIMARY)) {
         // The server is the primary. The next monitor sets the score.
         log::warning(&format!("cannot set the primary's promotion score yet: {error}"));
     }
@@ -96,7 +99,7 @@ fn consult_hook(resource: &Resource<'_>, database: &mut dyn Database, candidacy:
         Promotion::AlreadyPrimary => Some(Ruling::AlreadyPrimary),
         Promotion::Refuse(reason) => Some(Ruling::Refused(reason)),
         _ => {
-            let veto = resource.server.veto(candidacy.epoch.as_ref());
+            let veto = hooks::veto(resource, candidacy.epoch.as_ref());
             veto.map(|reason| Ruling::Refused(Reason::Vetoed(reason)))
         }
     })
@@ -145,7 +148,7 @@ fn prove(resource: &Resource<'_>, database: &mut dyn Database, candidacy: &Candi
         };
         resource.server.report_backlog(&server);
         let position = server.gtids.resume_position().to_string();
-        let standstill = resource.store.unchanged_for("applying", &position)?;
+        let standstill = resource.mark(keys::APPLYING).unchanged_for(&position)?;
         if standstill >= BLOCKED
             && let Some(reason) = unblock(database, &server, &mut unlocked, deadline)?
         {

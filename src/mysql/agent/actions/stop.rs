@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::cluster::Cluster;
-use crate::cluster::store::key;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::agent::host::Host;
 use crate::mysql::agent::replication::acknowledge;
 use crate::mysql::config::Config;
@@ -108,12 +108,12 @@ fn withdraw_attributes(context: &Context, cluster: &Cluster) -> Result<()> {
     let params = context.parameters(Strictness::DefaultForReloadable);
     let score = cluster.withdraw_score();
     let reader = cluster.set_reader_attribute(params.text("reader_attribute"), "0");
-    let fact = |what| key(&context.instance, what);
-    let position = cluster.delete_private(&fact("position"));
-    let acker = cluster.publish_private(&fact("acker"), None);
-    let condition = cluster.publish_private(&fact("condition"), None);
+    let instance = &context.instance;
+    let position = cluster.delete_private(&keys::POSITION.name(instance));
+    let acker = cluster.publish_private(&keys::ACKER.name(instance), None);
+    let condition = cluster.publish_private(&keys::CONDITION.name(instance), None);
     let health = cluster.set_unwell(false);
-    let standing = cluster.publish_private(&fact("standing"), None);
+    let standing = cluster.publish_private(&keys::STANDING.name(instance), None);
     score
         .and(reader)
         .and(position)

@@ -2,24 +2,24 @@
 
 use crate::code::Code;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::agent::host::Host;
-use crate::mysql::node::{ClusterState, Store};
+use crate::mysql::agent::resource::Resource;
+use crate::mysql::agent::{history, publish, recover};
+use crate::mysql::node::{ClusterState, Store, StoredState};
 use crate::mysql::state::Role;
 use crate::ocf::{OcfCode, Outcome, log};
 
-/// Set while a cluster option blocks promotions. Only then do monitors spend time on checking the options.
-const BLOCKED: &str = "blocked";
-
 pub(crate) fn promote(host: &Host<'_>) -> Result<Outcome> {
     host.prefetch_for_promotion();
-    let outcome = match host.check_record().and_then(|()| host.history()) {
+    let outcome = match host.check_record().and_then(|()| history::read(&host.resource())) {
         Err(error) if error.is_unreadable() => Err(error),
         Ok(_) | Err(_) => super::promote::run(&host.resource()),
     };
     match outcome {
         Err(error) if error.is_unreadable() => {
             // With a score, Pacemaker would retry the promotion in a loop.
-            if let Err(error) = host.mark_as(BLOCKED, "yes").and(host.set_score(None)) {
+            if let Err(error) = block(host).and(publish::score(&host.resource(), None)) {
                 log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
             }
             let reason = format!("not promoted: {error}; run: baton repair {}", host.own_name());
@@ -46,12 +46,15 @@ pub(crate) fn monitor(host: &Host<'_>) -> Result<Outcome> {
     }
     let blocker = host.check_record().err().or_else(|| blocking_option(host));
     let reason = blocker.map(|error| format!("promotion is blocked: {error}"));
-    host.block_promotion(reason.clone());
+    let resource = Resource {
+        blocker: reason.as_deref(),
+        ..resource
+    };
     let mut outcome = super::monitor::run(&resource)?;
     match outcome.code {
         OcfCode::RunningPromoted => restore_epoch(host),
         OcfCode::Success if reason.is_some() => {
-            if let Err(error) = host.set_score(None) {
+            if let Err(error) = publish::score(&resource, None) {
                 log::warning(&format!("cannot withdraw this node's promotion score: {error}"));
             }
         }
@@ -75,12 +78,18 @@ pub(crate) fn before_demotion(host: &Host<'_>) -> Result<()> {
     result
 }
 
+/// Only after this do monitors spend time on checking the cluster options.
+fn block(host: &Host<'_>) -> Result<()> {
+    host.resource().mark(keys::BLOCKED).set(&"yes".to_owned())
+}
+
 fn blocking_option(host: &Host<'_>) -> Option<Error> {
-    if !host.is_marked(BLOCKED, "yes").unwrap_or(false) {
+    let resource = host.resource();
+    if !resource.mark(keys::BLOCKED).is(&"yes".to_owned()).unwrap_or(false) {
         return None;
     }
-    let checked = host.epoch().and_then(|_| host.history());
-    let cleared = checked.and_then(|_| host.mark_as(BLOCKED, "no"));
+    let checked = host.epoch().and_then(|_| history::read(&host.resource()));
+    let cleared = checked.and_then(|_| resource.mark(keys::BLOCKED).remove());
     cleared.err().filter(Error::is_unreadable)
 }
 
@@ -89,7 +98,7 @@ fn restore_epoch(host: &Host<'_>) {
     if !host.saw_unreadable_epoch() || !host.record().is_ok_and(|record| record.role == Role::Primary) {
         return;
     }
-    match host.restore_epoch() {
+    match recover::restore_epoch(&host.resource()) {
         Ok(backup) => log::warning(&format!(
             "restored the unreadable epoch in the CIB; its content is saved in {}",
             backup.display()

@@ -1,15 +1,17 @@
 //! What an action and its background worker know about each other: files that last until the next boot.
 
 use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::key::mark_path;
 use crate::cluster::store::{encode, load_file, save_file};
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::ocf::{OcfCode, Outcome};
 use crate::sys::command;
-use crate::sys::files::{self, RUN_DIRECTORY};
+use crate::sys::files;
 use crate::sys::process::Process;
 
 /// The hidden action under which this binary runs as a worker.
@@ -33,7 +35,7 @@ pub(super) struct Order {
 
 /// The last job of a resource.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Job {
+pub(crate) struct Job {
     pub(super) task: Task,
     pub(super) worker: Process,
     /// Its action has returned without waiting for the end.
@@ -52,7 +54,7 @@ pub(super) enum Stage {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Failure {
+pub(crate) struct Failure {
     code: OcfCode,
     pub(super) reason: String,
     needs_rebuild: bool,
@@ -76,12 +78,8 @@ impl Failure {
     }
 }
 
-pub(super) fn file(instance: &str, name: &str) -> PathBuf {
-    Path::new(RUN_DIRECTORY).join(format!("{instance}.{name}"))
-}
-
 fn stage_file(instance: &str, pid: i32) -> PathBuf {
-    file(instance, &format!("job-{pid}"))
+    mark_path(instance, &format!("{}-{pid}", keys::JOB.id))
 }
 
 impl Stage {
@@ -93,7 +91,7 @@ impl Stage {
 
 impl Job {
     pub(super) fn last(instance: &str) -> Option<Job> {
-        load_file(&file(instance, "job")).ok().flatten()
+        keys::JOB.load(instance).ok().flatten()
     }
 
     pub(super) fn running(instance: &str) -> Option<Job> {
@@ -118,7 +116,7 @@ impl Job {
             worker,
             is_detached: false,
         };
-        save_file(&file(instance, "job"), &job)?;
+        keys::JOB.save(instance, &job)?;
         Ok(job)
     }
 
@@ -131,13 +129,13 @@ impl Job {
 
     pub(super) fn detach(mut self, instance: &str) -> Result<()> {
         self.is_detached = true;
-        save_file(&file(instance, "job"), &self)
+        keys::JOB.save(instance, &self)
     }
 
     /// Forgets a job whose worker has exited, and returns its last stage.
     pub(super) fn finish(self, instance: &str) -> Result<Stage> {
         let stage = self.stage(instance);
-        files::remove(&file(instance, "job"))?;
+        files::remove(&keys::JOB.path(instance))?;
         files::remove(&stage_file(instance, self.worker.pid))?;
         Ok(stage)
     }

@@ -4,7 +4,7 @@
 //! action succeeds, and the worker goes on. Its server is read-only and receives nothing, has no promotion score and no readers,
 //! and counts in no proof.
 
-mod job;
+pub(crate) mod job;
 mod progress;
 pub(crate) mod worker;
 
@@ -14,10 +14,10 @@ use nix::sys::signal::Signal;
 
 use super::actions::{start, stop};
 use super::host::Host;
-use super::host::store::age;
 use crate::cluster::Cluster;
-use crate::cluster::store::{encode, key, load_file, save_file};
+use crate::cluster::store::encode;
 use crate::error::{Error, Result};
+use crate::keys;
 use crate::mysql::config::Config;
 use crate::mysql::node::{ClusterState, LocalServer};
 use crate::mysql::server::{daemon, watched};
@@ -39,8 +39,7 @@ const MAX_WAIT: Duration = Duration::from_secs(20);
 const ISOLATION_TIMEOUT: Duration = Duration::from_secs(3);
 /// The part of an operation's timeout that is kept for killing the server, and for Pacemaker's tools.
 const RESERVE: Duration = Duration::from_secs(20);
-/// The file in which a monitor leaves a worker's failure for the start that follows, and how long it is valid.
-const START_FAILURE: &str = "start-failure";
+/// How long the failure of a worker is valid for the start that follows.
 const START_FAILURE_LIFETIME: Duration = Duration::from_secs(60);
 
 fn is_possible(context: &Context) -> bool {
@@ -107,9 +106,9 @@ pub(crate) fn start(host: &Host<'_>) -> Result<Outcome> {
 
 /// Only a failed start keeps Pacemaker from restarting the server again and again.
 fn take_start_failure(instance: &str) -> Result<Option<Failure>> {
-    let path = job::file(instance, START_FAILURE);
-    let is_recent = age(&path).is_some_and(|age| age < START_FAILURE_LIFETIME);
-    let failure = load_file(&path).ok().flatten().filter(|_| is_recent);
+    let path = keys::START_FAILURE.path(instance);
+    let is_recent = files::age(&path).is_some_and(|age| age < START_FAILURE_LIFETIME);
+    let failure = keys::START_FAILURE.load(instance).ok().flatten().filter(|_| is_recent);
     files::remove(&path)?;
     Ok(failure)
 }
@@ -163,7 +162,7 @@ fn stop_by_worker(context: &Context) -> Result<Option<Outcome>> {
             job.worker.signal(Signal::SIGKILL)?;
         }
         daemon::kill(&datadir, context.deadline)?;
-        cluster.reset_private(&key(instance, "condition"))?;
+        cluster.reset_private(&keys::CONDITION.name(instance))?;
     }
     job.finish(instance).map(|_| None)
 }
@@ -172,7 +171,7 @@ fn leave_stop(context: &Context, cluster: &Cluster, job: Job) -> Result<Outcome>
     log::info("the server's shutdown continues in the background");
     stop::withdraw(context);
     // Commands wait for the end of the shutdown by this attribute, which the worker deletes.
-    let attribute = key(&context.instance, "condition");
+    let attribute = keys::CONDITION.name(&context.instance);
     cluster.set_private(&attribute, &encode(&Task::Stop.condition())?)?;
     if !job.worker.is_alive() || job.stage(&context.instance) == Stage::Succeeded {
         cluster.reset_private(&attribute)?;
@@ -196,7 +195,7 @@ pub(crate) fn intercept(action: Action, host: &Host<'_>) -> Result<Option<Outcom
     Ok(Some(match action {
         Action::Monitor if job.task == Task::Stop && job.is_detached => Outcome::plain(OcfCode::NotRunning),
         Action::Promote => {
-            host.set_score(None)?;
+            super::publish::score(&host.resource(), None)?;
             return Err(Error::State(job.task.condition().reason));
         }
         Action::Notify if context.notify.moment == Some(Moment::PrePromote) => report_no_position(host)?,
@@ -208,7 +207,7 @@ fn collect(instance: &str, job: Job) -> Result<Option<Outcome>> {
     let (Task::Start, Stage::Failed(failure)) = (job.task, job.finish(instance)?) else {
         return Ok(None);
     };
-    save_file(&job::file(instance, START_FAILURE), &failure)?;
+    keys::START_FAILURE.save(instance, &failure)?;
     Ok(Some(Outcome::because(OcfCode::ErrGeneric, failure.reason)))
 }
 

@@ -10,10 +10,11 @@ use nix::sys::signal::Signal;
 use super::job::{Failure, Job, Order, Stage, Task};
 use super::progress::Progress;
 use crate::cluster::Cluster;
-use crate::cluster::store::{encode, key};
+use crate::cluster::store::encode;
 use crate::code::Code;
 use crate::error::{Error, Result};
 use crate::format;
+use crate::keys;
 use crate::mysql::agent::actions::{start, stop};
 use crate::mysql::agent::host::Host;
 use crate::mysql::config::{Config, PARAMS};
@@ -74,7 +75,7 @@ impl Worker {
     fn run(&self) -> Result<()> {
         Stage::Begun.report(&self.context.instance)?;
         let cluster = Cluster::open(&self.context)?;
-        let attribute = key(&self.context.instance, "condition");
+        let attribute = keys::CONDITION.name(&self.context.instance);
         let (sender, done) = channel();
         let mut progress = Progress::new(self.order.task, self.stall_timeout);
         let result = std::thread::scope(|scope| {

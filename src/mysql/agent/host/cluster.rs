@@ -1,93 +1,27 @@
 //! What the nodes tell each other through Pacemaker: options of the cluster's configuration, which survive an outage of all
 //! nodes, and private attributes, which are lost with the node.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::Serialize;
-
-use super::attributes::needing_repair;
-use super::slowness::MAX_VERDICT_AGE;
 use super::{EpochRead, Host};
-use crate::cluster::store::{key, unreadable_option};
+use crate::cluster::configuration::Configuration;
+use crate::cluster::key::qualified;
+use crate::cluster::store::{encode, unreadable_option};
+use crate::cluster::totem::Totem;
 use crate::cluster::{Cluster, Running};
 use crate::error::{Error, Result};
-use crate::mysql::decide::connectivity::Connectivity;
-use crate::mysql::decide::slowness::Fallback;
-use crate::mysql::node::{ClusterState, Store};
+use crate::keys;
+use crate::mysql::node::{ClusterState, StoredState};
 use crate::mysql::server::observe;
-use crate::mysql::state::format::{self, StoredEpoch, versioned};
+use crate::mysql::state::format::{self, StoredEpoch};
 use crate::mysql::state::format1::Standing;
-use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Role, Server};
+use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Server};
 use crate::ocf::log;
 
-/// A node's health makes Pacemaker plan anew: what passes within a failover must not delay that.
-const LASTING: Duration = Duration::from_secs(10);
-
-pub(super) fn json(value: &impl Serialize) -> Result<String> {
-    serde_json::to_string(value).map_err(|error| Error::State(format!("cannot write a value as JSON: {error}")))
-}
-
 impl Host<'_> {
-    pub(super) fn key(&self, what: &str) -> String {
-        key(self.instance(), what)
-    }
-
-    /// Writes an option of the cluster's configuration.
-    pub(super) fn set_option(&self, name: &str, value: &impl Serialize) -> Result<()> {
-        let text = json(value)?;
-        self.prefetched.borrow_mut().remove(name);
-        self.tell(|cluster| cluster.set_property(name, &text))
-    }
-
-    /// An option of the cluster's configuration; none where it is not set.
-    pub(super) fn option(&self, name: &str) -> Result<Option<String>> {
-        if let Some(value) = self.prefetched.borrow_mut().remove(name) {
-            return Ok(value);
-        }
-        self.cluster.as_ref().map_or(Ok(None), |cluster| cluster.property(name))
-    }
-
-    /// Reads the options that a promotion needs with one query, because each query delays the failover. If that fails, they are
-    /// read one by one.
-    pub(crate) fn prefetch_for_promotion(&self) {
-        let Some(Ok(mut all)) = self.cluster.as_ref().map(Cluster::properties) else {
-            return;
-        };
-        for name in ["history", "epoch", "accept-loss"].map(|what| self.key(what)) {
-            let value = all.remove(&name);
-            self.prefetched.borrow_mut().insert(name, value);
-        }
-    }
-
-    /// Called by each monitor, after all that a failover waits for: shows in `crm_mon` that something has been wrong for a while.
-    ///
-    /// # Errors
-    /// When the cluster cannot be told. The next monitor tries again.
-    pub(crate) fn show_health(&self) -> Result<()> {
-        let unwell = self.condition.borrow().is_some();
-        self.tell(|cluster| {
-            let lasts = self.unchanged_for("unwell", &unwell.to_string())? >= LASTING;
-            cluster.set_unwell(unwell && lasts)
-        })
-    }
-
-    /// Called after a promotion, which makes this node's CIB the current one.
-    pub(crate) fn note_current_cib(&self) -> Result<()> {
-        self.tell(Cluster::note_current_cib)
-    }
-
-    /// Called by each monitor of a primary, and acts once for each change of the epoch.
-    pub(crate) fn outrank_absent_cibs(&self) -> Result<()> {
-        let Some(epoch) = self.record()?.epoch else {
-            return Ok(());
-        };
-        let change = format!("{}.{}", epoch.number, epoch.version);
-        if self.is_marked("outranked", &change)? {
-            return Ok(());
-        }
-        self.tell(Cluster::outrank_absent_cibs)?;
-        self.mark_as("outranked", &change)
+    pub(super) fn name(&self, id: &str) -> String {
+        qualified(self.instance(), id)
     }
 
     /// Does nothing without a cluster.
@@ -110,8 +44,8 @@ impl ClusterState for Host<'_> {
     }
 
     fn epoch(&self) -> Result<Option<Epoch>> {
-        let name = self.key("epoch");
-        let Some(text) = self.option(&name)? else {
+        let name = self.name(keys::EPOCH.id);
+        let Some(text) = self.option(keys::EPOCH.id)? else {
             return Ok(None);
         };
         let stored = format::epoch(&text);
@@ -129,14 +63,14 @@ impl ClusterState for Host<'_> {
     }
 
     fn store_epoch(&self, epoch: &Epoch) -> Result<()> {
-        self.set_option(&self.key("epoch"), &versioned(epoch))
+        self.resource().set_option(keys::EPOCH, epoch)
     }
 
     fn is_replicated(&self, epoch: &Epoch) -> Result<bool> {
         let Some((cluster, running)) = self.cluster.as_ref().zip(self.running()?) else {
             return Ok(false);
         };
-        let has = |node: &String| match cluster.property_on(node, &self.key("epoch")) {
+        let has = |node: &String| match cluster.property_on(node, &self.name(keys::EPOCH.id)) {
             // Another version of baton may have written the same epoch as a different text.
             Ok(text) => format::epoch(&text.unwrap_or_default()).is_ok_and(|stored| stored.into_epoch() == *epoch),
             Err(error) => {
@@ -150,8 +84,8 @@ impl ClusterState for Host<'_> {
     }
 
     fn accepted_loss(&self) -> Result<Option<u64>> {
-        let name = self.key("accept-loss");
-        let Some(text) = self.option(&name)?.filter(|text| !text.is_empty()) else {
+        let name = self.name(keys::ACCEPTED_LOSS.id);
+        let Some(text) = self.option(keys::ACCEPTED_LOSS.id)?.filter(|text| !text.is_empty()) else {
             return Ok(None);
         };
         // A mistyped consent is none.
@@ -163,98 +97,115 @@ impl ClusterState for Host<'_> {
     }
 
     fn positions(&self, epoch: u64) -> Result<Vec<(String, PositionReport)>> {
-        let mut reports: Vec<(String, PositionReport)> = self.attributes(&self.key("position"))?;
+        let mut reports = self.checked_attributes(keys::POSITION)?;
         reports.retain(|(_, report)| report.epoch == epoch);
         Ok(reports)
     }
 
     fn report_position(&self, report: &PositionReport) -> Result<()> {
-        let has_restarted = self.has_restarted_since(report.epoch);
-        let text = json(&versioned(&PositionReport {
-            has_restarted,
-            ..report.clone()
-        }))?;
+        let text = encode(report)?;
         log::info(&format!("publishing {text}"));
-        self.tell(|cluster| cluster.set_private(&self.key("position"), &text))
+        self.tell(|cluster| cluster.set_private(&self.name(keys::POSITION.id), &text))
     }
 
     fn withdraw_position(&self) -> Result<()> {
-        self.tell(|cluster| cluster.delete_private(&self.key("position")))
+        self.tell(|cluster| cluster.delete_private(&self.name(keys::POSITION.id)))
     }
 
     fn acker_statuses(&self) -> Result<BTreeMap<String, AckerStatus>> {
-        let statuses = self.attributes(&self.key("acker"))?;
+        let statuses = self.checked_attributes(keys::ACKER)?;
         Ok(statuses.into_iter().collect())
     }
 
     fn publish_acker_status(&self, status: &AckerStatus) -> Result<()> {
         if let EpochRead::Format1(epoch) = self.epoch_read.get() {
-            let text = json(&Standing::of(status, epoch))?;
-            self.tell(|cluster| cluster.publish_private(&self.key("standing"), Some(&text)).map(drop))?;
+            self.resource()
+                .publish(keys::STANDING, Some(&Standing::of(status, epoch)))?;
         }
-        let text = json(&versioned(status))?;
-        self.tell(|cluster| cluster.publish_private(&self.key("acker"), Some(&text)).map(drop))
-    }
-
-    fn connectivity(&self) -> Connectivity {
-        self.checked_connectivity()
-    }
-
-    fn fallback(&self, epoch: &Epoch) -> Fallback {
-        self.fallback_for(epoch).unwrap_or_default()
-    }
-
-    fn refresh_latency(&self) {
-        if self.context.deadline.age() >= MAX_VERDICT_AGE
-            && let Err(error) = self.check_latency()
-        {
-            log::debug(&format!("cannot check the latency: {error}"));
-        }
-    }
-
-    fn nodes_short_of_space(&self) -> Result<BTreeSet<String>> {
-        let mut notices = self.notices()?;
-        notices.retain(|_, it| it.is_short_of_space);
-        Ok(notices.into_keys().collect())
+        self.resource().publish(keys::ACKER, Some(status))
     }
 
     fn set_score(&self, score: Option<u32>) -> Result<bool> {
-        if score.is_none() {
-            self.publish_wait();
-        }
-        let is_blocked = self.blocker.borrow().is_some() && self.record()?.role == Role::Replica;
-        let score = if is_blocked {
-            None
-        } else {
-            self.score_after_veto(score.map(|wanted| self.score_if_slow(wanted)))?
-        };
         self.cluster
             .as_ref()
             .map_or(Ok(false), |cluster| cluster.set_score(score))
+    }
+
+    fn has_withdrawn_score(&self) -> bool {
+        self.cluster.as_ref().is_some_and(Cluster::has_withdrawn_score)
+    }
+
+    fn publish_condition(&self, condition: Option<&Condition>) -> Result<()> {
+        self.condition.replace(condition.cloned());
+        let text = condition.map(encode).transpose()?;
+        self.tell(|cluster| {
+            // A monitor finds the same again every second or two.
+            let is_new = cluster.publish_private(&self.name(keys::CONDITION.id), text.as_deref())?;
+            if let Some(condition) = condition.filter(|_| is_new) {
+                log::warning(&condition.reason);
+            }
+            Ok(())
+        })
+    }
+
+    fn published_condition(&self) -> Option<Condition> {
+        self.condition.borrow().clone()
+    }
+
+    fn set_unwell(&self, is_unwell: bool) -> Result<()> {
+        self.tell(|cluster| cluster.set_unwell(is_unwell))
+    }
+
+    fn note_current_cib(&self) -> Result<()> {
+        self.tell(Cluster::note_current_cib)
+    }
+
+    fn outrank_absent_cibs(&self) -> Result<()> {
+        self.tell(Cluster::outrank_absent_cibs)
+    }
+
+    fn configuration(&self) -> Result<Configuration> {
+        match &self.cluster {
+            Some(cluster) => cluster.configuration(),
+            None => Err(Error::State("this server is not in a cluster".to_owned())),
+        }
+    }
+
+    fn node_timeout(&self) -> Option<Duration> {
+        self.cluster.as_ref()?.totem().ok().map(Totem::longest_detection)
+    }
+
+    fn option(&self, id: &str) -> Result<Option<String>> {
+        if let Some(value) = self.prefetched.borrow_mut().remove(id) {
+            return Ok(value);
+        }
+        self.cluster
+            .as_ref()
+            .map_or(Ok(None), |cluster| cluster.property(&self.name(id)))
+    }
+
+    fn set_option(&self, id: &str, text: &str) -> Result<()> {
+        self.prefetched.borrow_mut().remove(id);
+        self.tell(|cluster| cluster.set_property(&self.name(id), text))
+    }
+
+    fn attributes(&self, id: &str) -> Result<Vec<(String, String)>> {
+        self.cluster
+            .as_ref()
+            .map_or(Ok(Vec::new()), |cluster| cluster.private_of_all(&self.name(id)))
+    }
+
+    fn publish(&self, id: &str, text: Option<&str>) -> Result<()> {
+        self.tell(|cluster| cluster.publish_private(&self.name(id), text).map(drop))
+    }
+
+    fn withdraw(&self, id: &str) -> Result<()> {
+        self.tell(|cluster| cluster.reset_private(&self.name(id)))
     }
 
     fn set_readable(&self, readable: bool) -> Result<()> {
         let name = self.config.reader_attribute.as_deref();
         let value = if readable { "1" } else { "0" };
         self.tell(|cluster| cluster.set_reader_attribute(name, value))
-    }
-
-    fn publish_condition(&self, condition: Option<&Condition>) -> Result<()> {
-        let blocked = self
-            .blocker
-            .borrow()
-            .as_ref()
-            .map(|reason| needing_repair(reason, condition));
-        let condition = blocked.as_ref().or(condition);
-        self.condition.replace(condition.cloned());
-        let text = condition.map(|condition| json(&versioned(condition))).transpose()?;
-        self.tell(|cluster| {
-            // A monitor finds the same again every second or two.
-            let is_new = cluster.publish_private(&self.key("condition"), text.as_deref())?;
-            if let Some(condition) = condition.filter(|_| is_new) {
-                log::warning(&condition.reason);
-            }
-            Ok(())
-        })
     }
 }

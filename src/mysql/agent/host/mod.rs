@@ -1,24 +1,10 @@
 //! The real node: its server, its files, Pacemaker's tools. Implements the seams of `node.rs`; decides nothing.
 
-mod attributes;
-mod audit;
-mod backlog;
 mod cluster;
-mod connectivity;
-mod events;
-mod failure;
-mod give_up;
-pub(crate) mod history;
-mod hooks;
-pub(crate) mod locks;
-mod notices;
-mod rebuild;
+mod machine;
 mod record;
-mod recover;
 mod server;
-mod slowness;
-pub(crate) mod store;
-mod truncate;
+mod store;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -28,11 +14,9 @@ use super::resource::Resource;
 use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::mysql::config::Config;
+use crate::mysql::node::UnreadableAttribute;
 use crate::mysql::state::Condition;
 use crate::ocf::env::Context;
-pub(crate) use attributes::UnreadableAttribute;
-pub(crate) use notices::report_attribute;
-pub(crate) use store::directory;
 
 pub(crate) struct Host<'a> {
     context: &'a Context,
@@ -43,8 +27,6 @@ pub(crate) struct Host<'a> {
     patience: Duration,
     /// What this action has found wrong, and published.
     condition: RefCell<Option<Condition>>,
-    /// The unreadable state that blocks this node's promotion.
-    blocker: RefCell<Option<String>>,
     unreadable_attributes: RefCell<Vec<UnreadableAttribute>>,
     epoch_read: Cell<EpochRead>,
     /// Cluster options that were read in advance, each for one use.
@@ -72,7 +54,6 @@ impl<'a> Host<'a> {
             config,
             patience: patience.unwrap_or(Duration::MAX),
             condition: RefCell::new(None),
-            blocker: RefCell::default(),
             unreadable_attributes: RefCell::default(),
             epoch_read: Cell::new(EpochRead::Ordinary),
             prefetched: RefCell::default(),
@@ -95,16 +76,9 @@ impl<'a> Host<'a> {
             server: self,
             cluster: self,
             store: self,
+            machine: self,
+            blocker: None,
         }
-    }
-
-    /// With a reason, this action publishes it as the node's condition and gives a replica no promotion score.
-    pub(crate) fn block_promotion(&self, reason: Option<String>) {
-        self.blocker.replace(reason);
-    }
-
-    pub(crate) fn saw_unreadable_epoch(&self) -> bool {
-        self.epoch_read.get() == EpochRead::Unreadable
     }
 
     fn instance(&self) -> &str {

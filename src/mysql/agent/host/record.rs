@@ -3,20 +3,23 @@
 //! An unreadable record.json is never overwritten. The agent works with an interim record beside it, which is built from the
 //! server and the cluster and proves nothing about the past.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::cluster::json;
-use super::{Host, directory};
+use super::{EpochRead, Host};
+use crate::cluster::Cluster;
+use crate::cluster::key::{Attribute, Format, backup_path, state_directory};
+use crate::cluster::store::encode;
 use crate::error::{Error, Result};
-use crate::mysql::node::{ClusterState, LocalServer};
-use crate::mysql::state::format::{self, StoredRecord, versioned};
-use crate::mysql::state::{Answer, Epoch, Record, Role, Seen};
+use crate::keys;
+use crate::mysql::node::{ClusterState, LocalServer, StoredState, UnreadableAttribute};
+use crate::mysql::state::format::{self, StoredRecord};
+use crate::mysql::state::{Answer, Condition, Epoch, Record, Role, Seen};
 use crate::ocf::log;
-use crate::sys::{clock, files};
+use crate::sys::files;
 
-pub(super) const RECORD: &str = "record.json";
-pub(super) const INTERIM: &str = "record.interim.json";
-const FORMAT_1_BACKUP: &str = "record.json.format-1";
+const RECORD: &str = keys::RECORD.id;
+const INTERIM: &str = keys::INTERIM_RECORD.id;
 
 /// # Errors
 /// Always [`Error::Unreadable`].
@@ -37,18 +40,7 @@ fn read(path: &Path) -> Result<Option<StoredRecord>> {
 
 impl Host<'_> {
     fn path(&self, name: &str) -> PathBuf {
-        directory(self.instance()).join(name)
-    }
-
-    /// A new file name for state that is taken out of use.
-    pub(super) fn backup_path(&self, name: &str) -> PathBuf {
-        self.path(&format!("{name}.saved-{}", clock::unix_millis()))
-    }
-
-    /// # Errors
-    /// When record.json is unreadable.
-    pub(crate) fn check_record(&self) -> Result<()> {
-        read(&self.path(RECORD)).map(drop)
+        state_directory(self.instance()).join(name)
     }
 
     /// The name and content of the file that is in use.
@@ -78,18 +70,21 @@ impl Host<'_> {
     }
 
     pub(super) fn save_record(&self, record: &Record) -> Result<()> {
-        files::private_directory(&directory(self.instance()))?;
+        files::private_directory(&state_directory(self.instance()))?;
         let (name, stored) = self.active_record();
         let path = self.path(name);
         match stored {
             Ok(Some(StoredRecord::Format1(_))) => {
-                files::replace(&self.path(FORMAT_1_BACKUP), &files::read(&path)?.unwrap_or_default())?;
+                files::replace(
+                    &self.path(keys::FORMAT_1_RECORD.id),
+                    &files::read(&path)?.unwrap_or_default(),
+                )?;
                 log::info(&format!("migrating {} from format 1", path.display()));
             }
             Err(_) if path.symlink_metadata().is_ok() => drop(self.set_aside(name)?),
             Ok(_) | Err(_) => {}
         }
-        files::replace(&path, json(&versioned(record))?.as_bytes())
+        files::replace(&path, encode(record)?.as_bytes())
     }
 
     fn interim_record(&self) -> Result<Record> {
@@ -138,24 +133,6 @@ impl Host<'_> {
         }
     }
 
-    /// Brings the files up to date before an action. In the usual case this only reads the record.
-    ///
-    /// # Errors
-    /// When the cluster cannot be queried or a file cannot be written. The next action retries.
-    pub(crate) fn prepare_record(&self) -> Result<()> {
-        match self.active_record() {
-            (_, Ok(None)) => return Ok(()),
-            (_, Ok(Some(StoredRecord::Current(_)))) => {}
-            (_, Ok(Some(StoredRecord::Format1(old)))) => {
-                self.save_record(&old.migrate(self.own_name(), self.epoch()?.as_ref()))?;
-                self.withdraw_format1_attributes()?;
-            }
-            (_, Err(_)) => self.save_record(&self.interim_record()?)?,
-        }
-        self.adopt_interim()?;
-        self.complete_record()
-    }
-
     /// Makes the interim record the regular one once record.json is gone or readable. The interim record is the newer of the two.
     fn adopt_interim(&self) -> Result<()> {
         if !self.path(INTERIM).exists() {
@@ -196,23 +173,97 @@ impl Host<'_> {
         })
     }
 
-    /// Renames the unreadable record.json and returns its new path. The next action adopts the interim record.
-    pub(crate) fn set_record_aside(&self) -> Result<PathBuf> {
-        if !self.path(INTERIM).exists() {
-            self.save_record(&self.interim_record()?)?;
-        }
-        self.set_aside(RECORD)
-    }
-
     fn set_aside(&self, name: &str) -> Result<PathBuf> {
-        let backup = self.backup_path(name);
+        let backup = backup_path(self.instance(), name);
         self.rename(name, &backup)?;
         Ok(backup)
     }
 
     fn rename(&self, name: &str, to: &Path) -> Result<()> {
         let from = self.path(name);
-        let renamed = std::fs::rename(&from, to).and_then(|()| files::sync_directory(&directory(self.instance())));
+        let renamed =
+            std::fs::rename(&from, to).and_then(|()| files::sync_directory(&state_directory(self.instance())));
         renamed.map_err(|error| Error::file("cannot rename", from, error))
+    }
+}
+
+impl StoredState for Host<'_> {
+    fn check_record(&self) -> Result<()> {
+        read(&self.path(RECORD)).map(drop)
+    }
+
+    fn prepare_record(&self) -> Result<()> {
+        match self.active_record() {
+            (_, Ok(None)) => return Ok(()),
+            (_, Ok(Some(StoredRecord::Current(_)))) => {}
+            (_, Ok(Some(StoredRecord::Format1(old)))) => {
+                self.save_record(&old.migrate(self.own_name(), self.epoch()?.as_ref()))?;
+                // Nodes that still run a build of format 1 must not rely on values that this node no longer maintains.
+                self.tell(|cluster| cluster.delete_private(&self.name(keys::VOTE.id)))?;
+                self.withdraw(keys::STANDING.id)?;
+            }
+            (_, Err(_)) => self.save_record(&self.interim_record()?)?,
+        }
+        self.adopt_interim()?;
+        self.complete_record()
+    }
+
+    fn set_record_aside(&self) -> Result<PathBuf> {
+        if !self.path(INTERIM).exists() {
+            self.save_record(&self.interim_record()?)?;
+        }
+        self.set_aside(RECORD)
+    }
+
+    fn prefetch_for_promotion(&self) {
+        let Some(Ok(mut all)) = self.cluster.as_ref().map(Cluster::properties) else {
+            return;
+        };
+        for id in [keys::HISTORY.id, keys::EPOCH.id, keys::ACCEPTED_LOSS.id] {
+            let value = all.remove(&self.name(id));
+            self.prefetched.borrow_mut().insert(id.to_owned(), value);
+        }
+    }
+
+    fn saw_unreadable_epoch(&self) -> bool {
+        self.epoch_read.get() == EpochRead::Unreadable
+    }
+
+    fn checked_attributes<F: Format>(&self, key: Attribute<F>) -> Result<Vec<(String, F::Value)>> {
+        let name = self.name(key.id);
+        let mut values = Vec::new();
+        let mut unreadable = self.unreadable_attributes.borrow_mut();
+        unreadable.retain(|known| known.id != key.id);
+        for (node, content) in self.attributes(key.id)? {
+            match F::decode(&content) {
+                Ok(value) => values.push((node, value)),
+                Err(defect) => {
+                    let problem = format!("attribute {name} of {node} is unreadable ({defect})");
+                    log::warning(&format!("{problem}: {content}"));
+                    unreadable.push(UnreadableAttribute {
+                        node,
+                        id: key.id,
+                        name: name.clone(),
+                        content,
+                        problem,
+                    });
+                }
+            }
+        }
+        Ok(values)
+    }
+
+    fn unreadable_attributes(&self) -> Vec<UnreadableAttribute> {
+        self.unreadable_attributes.borrow().clone()
+    }
+
+    fn conditions(&self) -> Result<BTreeMap<String, Condition>> {
+        let mut conditions: BTreeMap<_, _> = self.checked_attributes(keys::CONDITION)?.into_iter().collect();
+        self.acker_statuses()?;
+        for attribute in self.unreadable_attributes() {
+            let condition = Condition::of_unreadable_state(&attribute.problem, conditions.get(&attribute.node));
+            conditions.insert(attribute.node, condition);
+        }
+        Ok(conditions)
     }
 }

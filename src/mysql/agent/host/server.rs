@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use super::{Host, store};
+use super::Host;
+use crate::cluster::key::state_directory;
 use crate::error::{Error, Result};
+use crate::mysql::agent::{audit, backlog, events, truncate};
 use crate::mysql::decide::start::{Recovery, replicated};
 use crate::mysql::gtid::Position;
 use crate::mysql::node::{BackupNote, Database, LocalServer, Source, Store};
@@ -49,7 +51,7 @@ impl LocalServer for Host<'_> {
 
     fn audit(&self, look: &dyn Fn() -> Result<Seen>) -> Result<Seen> {
         if self.cluster.is_some() {
-            self.audit_server(look)
+            audit::run(&self.resource(), look)
         } else {
             look()
         }
@@ -71,19 +73,15 @@ impl LocalServer for Host<'_> {
     }
 
     fn report_backlog(&self, server: &Server) {
-        if let Err(error) = self.publish_backlog(server) {
+        if let Err(error) = backlog::publish(&self.resource(), server) {
             log::debug(&format!("cannot report the backlog: {error}"));
         }
     }
 
     fn restore_events(&self) {
-        if let Err(error) = self.restore_event_status() {
+        if let Err(error) = events::restore(&self.resource()) {
             log::error(&format!("cannot restore the status of the scheduled events: {error}"));
         }
-    }
-
-    fn veto(&self, ended: Option<&Epoch>) -> Option<String> {
-        self.ask_hook(ended)
     }
 
     fn connect(&self) -> Result<Box<dyn Database>> {
@@ -126,10 +124,10 @@ impl LocalServer for Host<'_> {
         let deadline = self.context.deadline.within(self.context.deadline.remaining() / 4);
         let product = daemon::product(&daemon::binary(self.config)?, self.context.deadline)?;
         match product.family {
-            Family::MySql => self.truncate_binlog(record, epoch, deadline),
+            Family::MySql => truncate::binlog(&self.resource(), record, epoch, deadline),
             Family::MariaDb if product.can_truncate() => {
                 let replicated = replicated(record, Some(epoch));
-                binlog_copy::copy_tail(&store::directory(self.instance()), record, &replicated, deadline)
+                binlog_copy::copy_tail(&state_directory(self.instance()), record, &replicated, deadline)
             }
             Family::MariaDb => Ok(()),
         }
@@ -155,7 +153,10 @@ impl LocalServer for Host<'_> {
         };
         salvage.serially(|salvage| {
             if let Some(error) = salvage.apply()? {
-                self.note_skipped(&format!("the applier was forced past error {}", error.code))?;
+                audit::note_skipped(
+                    &self.resource(),
+                    &format!("the applier was forced past error {}", error.code),
+                )?;
                 salvage.force()?;
             }
             Ok(())

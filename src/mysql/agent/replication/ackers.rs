@@ -8,7 +8,9 @@ use std::time::Duration;
 use super::delivery::{QUERY_TIMEOUT, is_stalled, is_undelivered, not_ready};
 use crate::cluster::Running;
 use crate::error::{During, Error, Result};
+use crate::keys;
 use crate::mysql::agent::resource::Resource;
+use crate::mysql::agent::slowness;
 use crate::mysql::decide::ackers::{
     ClusterEpoch, ListStep, Situation, compare_epochs, is_settled, list_step, may_resume, next_ackers,
 };
@@ -56,16 +58,16 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server, gone: &BTreeSet<St
     };
     let mut findings = Findings {
         position: server.binlog_position.clone(),
-        stopping: resource.store.announced_stops()?,
+        stopping: resource.announced_stops()?,
         stalled: is_stalled(resource, server, own)?
-            || server.semi_sync.waits_for() > 0 && resource.cluster.fallback(own) == Fallback::Forced,
+            || server.semi_sync.waits_for() > 0 && slowness::fallback(resource, own) == Fallback::Forced,
         unacknowledged: server.semi_sync.unacknowledged != record.unacknowledged,
     };
     let policy = resource.config.policy;
     let settled = is_settled(own, &server.semi_sync, policy, resource.context.instances);
     let all_stay = gone.is_empty() && findings.stopping.is_empty();
     if settled && all_stay && !findings.stalled && !findings.unacknowledged {
-        if !resource.store.is_time_to_compare(COMPARE)? {
+        if !resource.mark(keys::COMPARED).is_due(COMPARE)? {
             return Ok(Checked::Settled);
         }
         findings.unacknowledged = is_undelivered(resource, server, own);
@@ -197,10 +199,13 @@ fn step(resource: &Resource<'_>, own: &Epoch, gone: &BTreeSet<String>, findings:
         instances: resource.context.instances,
     };
     if matches!(list_step(&situation), ListStep::WaitFor(more) if more > server.semi_sync.waits_for()) {
-        situation.not_ready = match resource.cluster.fallback(&Epoch {
-            ackers: next_ackers(&situation),
-            ..own.clone()
-        }) {
+        situation.not_ready = match slowness::fallback(
+            resource,
+            &Epoch {
+                ackers: next_ackers(&situation),
+                ..own.clone()
+            },
+        ) {
             Fallback::Forced => usize::MAX,
             Fallback::Usual | Fallback::Postponed => not_ready(resource, own, &findings.position),
         };

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::ackers::{AckerStep, acker_step};
 use crate::mysql::decide::completeness::with_epoch;
@@ -27,9 +28,7 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
     let policy = resource.config.policy;
     let record = resource.store.record()?;
     let is_restarting = record.restarts_receiver;
-    let duration = resource
-        .store
-        .unchanged_for("restarts-receiver", &is_restarting.to_string())?;
+    let duration = resource.mark(keys::RESTARTS_RECEIVER).unchanged_for(&is_restarting)?;
     if is_restarting && duration >= LATE_STOP {
         resource.remember(|record| record.restarts_receiver = false)?;
     }

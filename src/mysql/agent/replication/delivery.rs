@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use crate::error::{Error, Result};
+use crate::keys;
+use crate::mysql::agent::connectivity;
 use crate::mysql::agent::resource::Resource;
+use crate::mysql::agent::slowness;
 use crate::mysql::decide::slowness::Fallback;
 use crate::mysql::gtid::Position;
 use crate::mysql::state::{Epoch, Server};
@@ -75,14 +78,14 @@ pub(super) fn is_stalled(resource: &Resource<'_>, server: &Server, epoch: &Epoch
     } else {
         String::new()
     };
-    let lasts = resource.store.unchanged_for("waiting", &progress)?;
+    let lasts = resource.mark(keys::WAITING).unchanged_for(&progress)?;
     if !is_waiting || lasts.is_zero() {
         return Ok(false);
     }
-    let connectivity = resource.cluster.connectivity();
+    let connectivity = connectivity::last(resource);
     // A primary that is being cut off would wait for each replica in every monitor, and give up its role that much later.
     let may_ask_replicas = semi_sync.clients >= waits && !connectivity.has_better_peer();
-    if lasts < POSTPONEMENT && may_ask_replicas && resource.cluster.fallback(epoch) == Fallback::Postponed {
+    if lasts < POSTPONEMENT && may_ask_replicas && slowness::fallback(resource, epoch) == Fallback::Postponed {
         // This primary's own slowness does not explain a replica that hangs.
         let found = deliveries(resource, epoch, &server.binlog_position, ASK_READY);
         if found.len() - count(&found, Delivery::Unreachable) >= waits {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::follow;
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::state::{Epoch, Record, Role, Seen, Server, Thread};
@@ -50,11 +51,16 @@ pub(crate) fn is_left_behind(resource: &Resource<'_>, server: &Server, record: &
         return false;
     };
     let should_reconnect = server.should_reconnect();
-    if should_reconnect && resource.store.is_time_to_compare(RECONNECT_INTERVAL).unwrap_or(false) {
+    if should_reconnect
+        && resource
+            .mark(keys::COMPARED)
+            .is_due(RECONNECT_INTERVAL)
+            .unwrap_or(false)
+    {
         return true;
     }
     let is_refused = should_reconnect || link.receiver == Thread::Stopped && link.receiver_error.is_some();
-    if !is_refused && !resource.store.is_time_to_compare(COMPARE).unwrap_or(false) {
+    if !is_refused && !resource.mark(keys::COMPARED).is_due(COMPARE).unwrap_or(false) {
         return false;
     }
     // A cluster that cannot be asked now can be asked next time.
@@ -71,7 +77,7 @@ pub(crate) fn corrupt_event(resource: &Resource<'_>, server: &Server) -> Option<
     let error = link.applier_error.as_ref().or(link.receiver_error.as_ref());
     let error = error.filter(|it| it.is_bad_event() && server.should_reconnect())?;
     let position = server.gtids.resume_position().to_string();
-    let duration = resource.store.unchanged_for("bad-event", &position).ok()?;
+    let duration = resource.mark(keys::BAD_EVENT).unchanged_for(&position).ok()?;
     (duration >= CORRUPT_AFTER).then(|| Reason::CorruptEvent(error.clone()))
 }
 

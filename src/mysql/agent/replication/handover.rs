@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::error::Result;
+use crate::keys;
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::decide::monitor::FullDisk;
 use crate::mysql::state::{Disk, Epoch, Record, Role};
@@ -16,8 +17,8 @@ pub(crate) fn full_disk(resource: &Resource<'_>, record: &Record) -> Option<Full
     let room = resource.server.room(&record.binlog_base);
     let is_full_primary = record.role == Role::Primary && room != Disk::Fine;
     let duration = resource
-        .store
-        .unchanged_for("disk-full", &is_full_primary.to_string())
+        .mark(keys::DISK_FULL)
+        .unchanged_for(&is_full_primary)
         .unwrap_or_default();
     let Disk::Full(place) = room else { return None };
     let epoch = record
@@ -36,7 +37,7 @@ fn has_successor(resource: &Resource<'_>, epoch: &Epoch) -> Result<bool> {
     }
     // On a full disk, a replica's status query hangs, and its monitor with it.
     let responds = |node: &String| resource.cluster.ask(node, QUERY_TIMEOUT).is_ok();
-    Ok(nodes
-        .difference(&resource.cluster.nodes_short_of_space()?)
-        .any(responds))
+    let notices = resource.attributes(keys::NOTICES)?;
+    nodes.retain(|node| !notices.get(node).is_some_and(|known| known.is_short_of_space));
+    Ok(nodes.iter().any(responds))
 }

@@ -1,12 +1,14 @@
 use std::time::Duration;
 
 use crate::mysql::decide::latency::Measurements;
-use crate::mysql::decide::slowness::{Reaction, is_faster_successor, stays_asynchronous};
-use crate::mysql::state::{Bottleneck, Latency, Probe, Speed, Work};
+use crate::mysql::decide::slowness::stays_asynchronous;
+use crate::mysql::state::{Bottleneck, Latency, Probe, Reaction, Speed, Work};
 
 /// Per second.
 const USUAL: Work = Work {
+    transactions: 400,
     commits: 400,
+    machine_cpu_ms: 800,
     cpu_ms: 600,
     disk_bytes: 8 << 20,
     network_bytes: 4 << 20,
@@ -38,7 +40,6 @@ fn after(seconds: u64, change: impl Fn(u64, &mut Probe)) -> Latency {
         max_probe,
         max_query: max_probe / 2,
         max_ack,
-        cores: 4,
     }
     .of_primary(USUAL)
 }
@@ -92,13 +93,15 @@ fn overload_a_stall_and_a_bad_gateway_are_no_failure() {
         after(60, |_, probe| {
             (probe.write_us, probe.work.disk_bytes) = (900_000, 3 << 20)
         }),
-        after(60, |_, probe| (probe.write_us, probe.work.commits) = (90_000, 100)),
+        after(60, |_, probe| (probe.write_us, probe.work.transactions) = (90_000, 55)),
         after(60, |_, probe| {
             (probe.query_us, probe.write_us, probe.work.disk_bytes) = (40_000, 900_000, 3 << 20)
         }),
         after(8, |_, probe| probe.query_us = 250_000),
         after(60, |_, probe| probe.ping_us = None),
-        after(60, |_, probe| probe.ping_us = Some(150_000)),
+        after(60, |_, probe| {
+            (probe.ping_us, probe.work.transactions) = (Some(150_000), 100)
+        }),
     ] {
         assert!(!matches!(latency.speed, Speed::Failing(_)), "{latency:?}");
     }
@@ -127,7 +130,6 @@ fn two_stalls_in_a_row_are_no_failure_but_three_are() {
             max_probe: Duration::from_millis(50),
             max_query: Duration::from_millis(25),
             max_ack: Duration::from_millis(75),
-            cores: 4,
         }
         .of_primary(USUAL)
         .speed
@@ -141,19 +143,8 @@ fn node(speed: Speed, has_handed_over: bool) -> Latency {
     Latency {
         speed,
         has_handed_over,
-        is_ready: true,
         ..Latency::default()
     }
-}
-
-#[test]
-fn the_role_moves_only_to_a_faster_node_and_not_back() {
-    let is_faster =
-        |latency, has_served_well| is_faster_successor("n2", &[("n2".to_owned(), latency)].into(), has_served_well);
-    assert!(is_faster(node(Speed::Normal, false), false));
-    assert!(!is_faster(node(Speed::Unsteady, false), true));
-    assert!(!is_faster(node(Speed::Normal, true), false));
-    assert!(is_faster(node(Speed::Normal, true), true));
 }
 
 #[test]
@@ -171,4 +162,34 @@ fn a_replica_is_readmitted_when_it_is_fast_and_later_each_time() {
     assert!(stays(Speed::Normal, first, 59) && !stays(Speed::Normal, first, 61));
     assert!(stays(Speed::Normal, second, 219) && !stays(Speed::Normal, second, 221));
     assert!(stays(Speed::Slow(Bottleneck::Disk), first, 600));
+}
+
+#[test]
+fn other_processes_that_use_the_cpu_are_told_from_a_machine_without_any() {
+    let starved = |machine_cpu_ms| {
+        after(15, |_, probe| {
+            (probe.query_us, probe.work.machine_cpu_ms) = (90_000, machine_cpu_ms)
+        })
+    };
+    assert!(starved(250).has_busy_neighbours);
+    assert!(!starved(20).has_busy_neighbours);
+}
+
+#[test]
+fn commits_do_not_wait_for_a_slow_former_primary_until_it_is_fast() {
+    let mut former = node(Speed::Failing(Bottleneck::Disk), false);
+    for (speed, is_excluded) in [
+        (Speed::Slow(Bottleneck::Disk), true),
+        (Speed::Unsteady, true),
+        (Speed::Normal, false),
+        (Speed::Unsteady, false),
+    ] {
+        former = node(speed, false).after(Some(&former));
+        let own = node(Speed::Normal, false);
+        assert_eq!(
+            stays_asynchronous(&own, &[former.clone()], None, Duration::ZERO),
+            is_excluded,
+            "{speed:?}"
+        );
+    }
 }

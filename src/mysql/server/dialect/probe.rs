@@ -76,6 +76,12 @@ pub(crate) fn ack_counters(connection: &mut Connection) -> Result<AckCounters> {
     })
 }
 
+/// How many transactions the server has written to its binary log.
+pub(crate) fn logged_transactions(connection: &mut Connection) -> Result<u64> {
+    let row = connection.row("SHOW GLOBAL STATUS LIKE 'Binlog\\_cache\\_use'")?;
+    row.number(&["Value"])
+}
+
 /// Empty without a binary log.
 pub(crate) fn binlog_base(connection: &mut Connection) -> Result<String> {
     Ok(connection

@@ -1,0 +1,25 @@
+//! The record of the last automatic handover. While it is in force, there is no other one.
+
+use serde::{Deserialize, Serialize};
+
+use super::history::Promotion;
+
+const LIFETIME_SECONDS: i64 = 24 * 3600;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Record {
+    /// In seconds since 1970.
+    pub(crate) at: i64,
+    /// The slow primary, and its epoch.
+    pub(crate) from: String,
+    pub(crate) epoch: u64,
+}
+
+impl Record {
+    /// It lasts for a day, or until an administrator moves the primary.
+    pub(crate) fn is_in_force(&self, history: &[Promotion], now: i64) -> bool {
+        // The first promotion since then is the handover itself.
+        let mut later = history.iter().filter(|promotion| promotion.epoch > self.epoch).skip(1);
+        now < self.at + LIFETIME_SECONDS && !later.any(|next| next.is_planned() && next.from.as_ref() != Some(&next.to))
+    }
+}
