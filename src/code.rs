@@ -101,6 +101,7 @@ pub(crate) enum Code {
     PacemakerDown,
     PacemakerBusy,
     AgentError,
+    SafetyCheckFails,
     UnreadableState,
     UnreadableReport,
     Maintenance,

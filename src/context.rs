@@ -162,6 +162,15 @@ impl ClusterContext {
         self.topology().has_switchover() && self.is_primary(node)
     }
 
+    /// Whether this is the only writable node of a dual-primary pair.
+    pub(crate) fn is_only_primary_of_two(&self, node: &str) -> bool {
+        self.topology() == Topology::DualPrimary
+            && self
+                .nodes()
+                .iter()
+                .all(|other| self.is_primary(other) == (other == node))
+    }
+
     /// Another database of which this node is primary.
     pub(crate) fn other_primary(&self, node: &str) -> Option<String> {
         let status = self.cluster.as_ref().ok()?;

@@ -203,6 +203,9 @@ pub(super) enum Command {
     /// Move the primary role away while this node shuts down
     #[command(hide = true)]
     Handover,
+    /// Take over from a slow primary, unless something stands in the way
+    #[command(hide = true)]
+    ReplaceSlowPrimary,
     /// Do the primary's part of a switchover to this node
     #[command(hide = true)]
     Drain { to: String },

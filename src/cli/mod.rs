@@ -170,5 +170,6 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Drain { to } => switchover::drain::serve(&mut context()?, to),
         Command::WarmUp { primary } => switchover::warmup::serve(&context()?, primary),
         Command::Handover => handover::run(limit),
+        Command::ReplaceSlowPrimary => switchover::slow_primary::run(arguments.resource.as_deref()),
     }
 }

@@ -58,8 +58,16 @@ pub(crate) fn candidates(context: &ClusterContext, overview: &Overview, lost: &[
     candidates
 }
 
+/// The nodes other than the primary, in Pacemaker's order of preference.
+pub(crate) fn targets(context: &ClusterContext) -> Vec<String> {
+    let mut targets = context.nodes();
+    targets.retain(|node| !context.is_primary(node));
+    targets.sort_by_key(|node| std::cmp::Reverse(with_preference(context, node, context.score(node))));
+    targets
+}
+
 /// The score with which Pacemaker ranks a node whose agent has set this one.
-pub(crate) fn with_preference(context: &ClusterContext, node: &str, score: Option<i64>) -> Option<i64> {
+fn with_preference(context: &ClusterContext, node: &str, score: Option<i64>) -> Option<i64> {
     let is_preferred = Preference::of(&context.configuration, &context.resource.id, node) == Preference::Prefer;
     score.map(|own| match is_preferred && own >= score::REPLICA_LAGGING.into() {
         true => own + i64::from(score::PREFERENCE),
@@ -132,7 +140,7 @@ fn is_banned(context: &ClusterContext, node: &str) -> bool {
 }
 
 /// The resources that run with the primary, and cannot run on this node. Pacemaker promotes it only if it has no other choice.
-fn banned_dependents(context: &ClusterContext, node: &str) -> Vec<Resource> {
+pub(super) fn banned_dependents(context: &ClusterContext, node: &str) -> Vec<Resource> {
     let mut dependents = context.configuration.dependents_of(&context.resource);
     dependents.retain(|resource| context.configuration.bans(resource, node));
     dependents

@@ -1,6 +1,8 @@
 //! Names the slow node, from the latencies that the agents publish.
 
+use super::failover::targets;
 use super::model::Problem;
+use super::obstacles::{Action, Facts, Obstacle, successor};
 use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::{Bottleneck, Latency, Member, Overview, Speed};
@@ -44,6 +46,17 @@ fn describe(resource: Bottleneck, latency: &Latency) -> String {
     }
 }
 
+/// What the automation does about a failing primary.
+fn handover(context: &ClusterContext, overview: &Overview) -> String {
+    if !overview.hands_over_slow_primary() {
+        return "baton does not hand over, because max_probe_latency is 0 or replication is asynchronous".to_owned();
+    }
+    match successor(&Facts::of(context, overview), &targets(context), Action::Handover) {
+        Ok(node) => format!("If this lasts, {node} takes over"),
+        Err(reason) => format!("baton does not hand over. {reason}"),
+    }
+}
+
 /// Slowness that clients feel, or that has cost the protection of semi-sync.
 pub(super) fn problems(context: &ClusterContext, overview: &Overview, primary: Option<&str>) -> Vec<Problem> {
     let mut found = Vec::new();
@@ -53,8 +66,9 @@ pub(super) fn problems(context: &ClusterContext, overview: &Overview, primary: O
     };
     if let Speed::Failing(resource) = latency.speed {
         let text = format!(
-            "{}, and its load does not explain that. With max_probe_latency, a fast semi-sync replica takes over",
-            describe(resource, latency)
+            "{}, and clients have lost most of their commits. {}",
+            describe(resource, latency),
+            handover(context, overview)
         );
         found.push(slow_node(primary, &text, Some(resource)).coded(Code::SlowNode));
     }
@@ -98,8 +112,16 @@ pub(super) fn notice(context: &ClusterContext, overview: &Overview, member: &Mem
         return None;
     };
     let known = problems(context, overview, context.primary().as_deref());
-    let text = format!("{}. It may be overloaded", describe(resource, latency));
-    let notice = slow_node(&member.node, &text, Some(resource)).coded(Code::HighLatency);
+    let mut text = format!("{}. It may be overloaded", describe(resource, latency));
+    let mut code = Code::HighLatency;
+    // A successor that has been slow ever since its promotion has no usual load to be compared with.
+    if context.is_primary(&member.node)
+        && let Some(former) = Facts::of(context, overview).handed_over_by
+    {
+        text = format!("{}. {}", describe(resource, latency), Obstacle::HandedOver(former));
+        code = Code::SlowNode;
+    }
+    let notice = slow_node(&member.node, &text, Some(resource)).coded(code);
     known
         .iter()
         .all(|problem| problem.node != notice.node)

@@ -18,6 +18,7 @@ mod latency;
 pub(crate) mod model;
 mod node_reports;
 pub(crate) mod notices;
+pub(crate) mod obstacles;
 pub(crate) mod problems;
 pub(crate) mod promotions;
 pub(crate) mod readers;

@@ -19,6 +19,11 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         }
         found.extend(super::hooks::notices(context, member));
         found.extend(super::latency::notice(context, overview, member));
+        for failure in &member.notices.failing_checks {
+            let text = format!("the agent {failure}. Its log is on that node:");
+            let next = "grep baton- /var/log/pacemaker/pacemaker.log | tail".to_owned();
+            found.push(Problem::on(&member.node, text, Some(next)).coded(Code::SafetyCheckFails));
+        }
         if let Some(binary) = &member.notices.replaced_binary {
             outdated.push((member.node.as_str(), binary));
         }

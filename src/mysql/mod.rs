@@ -196,7 +196,12 @@ fn best_effort(purpose: &str, result: Result<()>) {
 /// A monitor must notice a server that hangs, also one that begins to hang during the monitor. Its statements are quick, except
 /// that stopping a receiver takes a second when the source is dead.
 fn patience(action: Action, config: &Config) -> Option<Duration> {
-    (action == Action::Monitor).then(|| config.hang_timeout.max(Duration::from_secs(2)))
+    match action {
+        Action::Monitor => Some(config.hang_timeout.max(Duration::from_secs(2))),
+        // A demotion that timed out would get the node fenced.
+        Action::Demote => Some(config.hang_timeout.max(config.write_timeout)),
+        _ => None,
+    }
 }
 
 /// The answer where another resource runs its server on this data directory. For this resource nothing runs, and the other's

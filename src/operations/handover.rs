@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use super::recheck::SETTLE;
-use super::switchover::obstacles::forbidding_constraint;
-use super::switchover::{self, OldPrimary, Plan, drain};
+use super::switchover::{self, Plan, drain};
 use super::{Answer, peer};
 use crate::cluster::admin::Standby;
 use crate::cluster::status::Node;
@@ -14,6 +13,7 @@ use crate::code::Code;
 use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::health::obstacles::{OldPrimary, forbidding_constraint};
 use crate::output;
 use crate::platform::systemd;
 use crate::sys::deadline::Deadline;
@@ -95,7 +95,7 @@ fn drain_before_shutdown(context: &mut ClusterContext, deadline: Deadline) -> Re
 
 fn await_successor(context: &mut ClusterContext, deadline: Deadline) -> Result<Answer<Plan>> {
     loop {
-        let plan = switchover::plan(context, None, OldPrimary::Stops);
+        let plan = switchover::plan(context, None, OldPrimary::ShutsDown);
         if matches!(plan, Ok(Answer::Yes(_))) || !wait_for_joiner(context, deadline) {
             return plan;
         }

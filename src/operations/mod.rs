@@ -8,6 +8,7 @@ pub(crate) mod loss;
 pub(crate) mod maintenance_mode;
 pub(crate) mod outcome;
 pub(crate) mod peer;
+mod permission;
 pub(crate) mod promotion;
 pub(crate) mod rebuild;
 mod recheck;

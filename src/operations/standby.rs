@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::consent::{Consent, end_dry_run};
 use super::recheck::SETTLE;
-use super::switchover::{OldPrimary, carry_out, drain, plan};
+use super::switchover::{carry_out, drain, plan};
 use super::{Answer, peer};
 use crate::cluster::admin::Standby;
 use crate::cluster::topology::Topology;
@@ -14,6 +14,7 @@ use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::model::Problem;
+use crate::health::obstacles::{Action, OldPrimary};
 use crate::health::summary::summarize;
 use crate::mysql::LONGEST_PAUSE;
 use crate::mysql::admin::options;
@@ -41,6 +42,9 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, consent: Consent) 
         return Ok(Health::Fine);
     }
     context.settle()?;
+    if is_refused(context, node)? {
+        return Ok(Health::Degraded);
+    }
     let is_primary = context.needs_switchover(node);
     output::say(&format!(
         "The server on {node} will be stopped until you run `baton unstandby {node}`."
@@ -69,12 +73,30 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, consent: Consent) 
     stop(context, node)
 }
 
+/// Says what stands in the way of stopping this node's server, or of the switchover that must come first.
+fn is_refused(context: &ClusterContext, node: &str) -> Result<bool> {
+    context.require_service(node)?;
+    if context.refuses(Action::StopServer(node))? {
+        return Ok(true);
+    }
+    if context.needs_switchover(node)
+        && let Answer::No(reason) = plan(context, None, OldPrimary::Stops)?
+    {
+        output::say_wrapped("", &reason);
+        return Ok(true);
+    }
+    Ok(false)
+}
+
 /// Moves the primary away if it is here, and stops the server.
 pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
     // It may have taken somebody long to answer.
     context.settle()?;
+    context.require_service(node)?;
+    if !context.is_paused(node) && context.refuses(Action::StopServer(node))? {
+        return Ok(Health::Degraded);
+    }
     if let Some(peer) = context.writable_peer(node) {
-        context.require_service(node)?;
         if let Answer::No(reason) = peer::catch_up(context, node, &peer, CATCH_UP)? {
             output::say_wrapped("", &format!("{reason}. Nothing was changed."));
             return Ok(Health::Degraded);
@@ -84,12 +106,9 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
         ));
         drain::run(context, node, &peer);
         context.refresh()?;
-    }
-    if context.is_only_primary_of_two(node) && !context.is_paused(node) {
-        output::say(&format!(
-            "{node} is the only writable node: see baton status. Nothing was changed."
-        ));
-        return Ok(Health::Degraded);
+        if !context.is_paused(node) && context.refuses(Action::StopServer(node))? {
+            return Ok(Health::Degraded);
+        }
     }
     if context.needs_switchover(node) {
         match plan(context, None, OldPrimary::Stops)? {
@@ -252,6 +271,18 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, consent:
     }
     let primary = context.primary();
     nodes.sort_by_key(|node| primary.as_ref() == Some(node));
+    // The restart of a replica may remove what stands in the way of the switchover, such as its older version.
+    for node in &nodes {
+        context.require_service(node)?;
+        if context.refuses(Action::StopServer(node))? {
+            return Ok(Health::Degraded);
+        }
+    }
+    if let [only] = &nodes[..]
+        && is_refused(context, only)?
+    {
+        return Ok(Health::Degraded);
+    }
     output::say(&format!(
         "The servers on {} will be restarted, one at a time.",
         nodes.join(", ")
@@ -328,15 +359,6 @@ impl ClusterContext {
         self.nodes().into_iter().find(is_peer).filter(|_| self.is_primary(node))
     }
 
-    /// Whether this is the only writable node of a dual-primary pair.
-    pub(crate) fn is_only_primary_of_two(&self, node: &str) -> bool {
-        self.topology() == Topology::DualPrimary
-            && self
-                .nodes()
-                .iter()
-                .all(|other| self.is_primary(other) == (other == node))
-    }
-
     /// A change of the CIB in a minority could replace the majority's CIB when the partitions meet.
     pub(super) fn require_quorum(&self) -> Result<()> {
         if !self.pacemaker_runs {
@@ -361,18 +383,6 @@ impl ClusterContext {
                 "{node} is also the primary of {other}, which will be stopped there as well."
             ));
         }
-    }
-
-    /// # Errors
-    /// When Pacemaker starts, stops and moves nothing on this node.
-    pub(crate) fn require_service(&self, node: &str) -> Result<()> {
-        let status = self.status()?;
-        if status.maintenance || status.node(node).is_some_and(|node| node.maintenance) {
-            return Err(Error::State(format!(
-                "{node} is in maintenance mode, so Pacemaker does not manage it: see `baton maintenance`"
-            )));
-        }
-        Ok(())
     }
 
     /// # Errors

@@ -11,6 +11,7 @@ use crate::cluster::topology::Topology;
 use crate::code::Code;
 use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::{Error, Result};
+use crate::health::obstacles::Action;
 use crate::health::summary::summarize;
 use crate::health::{Health, text};
 use crate::mysql::admin::overview::Member;
@@ -26,6 +27,9 @@ const TARGET_ROLE: &str = "target-role";
 pub(crate) fn stop(context: &mut ClusterContext, consent: Consent) -> Result<Health> {
     require_stoppable(context)?;
     if !context.resource.is_disabled() {
+        if context.refuses(Action::StopAllServers)? {
+            return Ok(Health::Degraded);
+        }
         output::say_wrapped(
             "",
             "The database will be UNAVAILABLE until you run `baton start`, even after a reboot. Open transactions are rolled \

@@ -223,6 +223,10 @@ impl Overview {
         self.config.policy.alone_after
     }
 
+    pub(crate) fn hands_over_slow_primary(&self) -> bool {
+        self.config.max_probe_latency.is_some() && self.config.policy.semi_sync
+    }
+
     /// Whether the resource has the primary run the event scheduler.
     pub(crate) fn runs_events(&self) -> bool {
         self.config.event_scheduler

@@ -7,6 +7,7 @@ use super::{input, list, time};
 use crate::context::{self, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
+use crate::health::obstacles::Action;
 use crate::mysql::backup::archive::Backup;
 use crate::mysql::backup::plan::{self, Period, Until};
 use crate::mysql::backup::replay::{Failure, Goal, Replayed};
@@ -79,6 +80,11 @@ pub(crate) fn run(context: Result<ClusterContext>, options: &Options) -> Result<
     }
     if let Some(node) = node {
         return location.continue_on(&node, options.arguments(until.as_ref()));
+    }
+    if let (Destination::Primary(_), Some(context)) = (&destination, &location.context)
+        && context.refuses(Action::Restore)?
+    {
+        return Ok(Health::Degraded);
     }
     if let Some(health) = destination.finish_interrupted(location, &scratch, options.consent)? {
         return Ok(health);

@@ -3,6 +3,7 @@
 use super::journal::Journal;
 use crate::context::ClusterContext;
 use crate::error::Result;
+use crate::health::obstacles::{Action, Facts, obstacles};
 use crate::mysql::admin::overview::{Member, Overview, Position, Series};
 use crate::mysql::rebuild::{self, OldData, Space};
 use crate::mysql::records::comparisons;
@@ -54,7 +55,16 @@ impl Plan {
 pub(crate) fn plan(context: &ClusterContext, request: &Request) -> Result<Answer<Plan>> {
     let node = context.own_name.as_str();
     let overview = context.overview()?;
-    if let Some(reason) = Facts::observe(context, &overview, request)?.refusal(node, request) {
+    context.require_service(node)?;
+    let action = if request.trigger.is_automatic() {
+        Action::AutomaticRebuild(node)
+    } else {
+        Action::Rebuild(node)
+    };
+    if let Some(obstacle) = obstacles(&Facts::of(context, &overview), action).first() {
+        return Ok(Answer::No(obstacle.to_string()));
+    }
+    if let Some(reason) = LocalFacts::observe(context, &overview, request)?.refusal(node, request) {
         return Ok(Answer::No(reason));
     }
     let from = match donor(context, &overview, request)? {
@@ -78,12 +88,8 @@ pub(crate) fn plan(context: &ClusterContext, request: &Request) -> Result<Answer
     }))
 }
 
-/// What may stand against a rebuild of this node, whatever the donor.
-struct Facts {
-    is_only_writable: bool,
-    is_primary: bool,
-    /// Another database whose primary the standby would stop.
-    other_primary: Option<String>,
+/// What only this node knows about its rebuild: its files, its disk space and its earlier attempts.
+struct LocalFacts {
     /// Why its files cannot be replaced.
     obstacle: Option<String>,
     space: Space,
@@ -94,15 +100,12 @@ struct Facts {
     hold: Option<String>,
 }
 
-impl Facts {
-    fn observe(context: &ClusterContext, overview: &Overview, request: &Request) -> Result<Facts> {
+impl LocalFacts {
+    fn observe(context: &ClusterContext, overview: &Overview, request: &Request) -> Result<LocalFacts> {
         let (resource, node) = (&context.resource, &context.own_name);
         let mut others = overview.members.iter().filter(|it| it.node != *node);
         let preceding = others.find(|it| context.is_paused(&it.node) || it.needs_rebuild() && it.node < *node);
-        Ok(Facts {
-            is_only_writable: context.is_only_primary_of_two(node),
-            is_primary: context.needs_switchover(node),
-            other_primary: context.other_primary(node),
+        Ok(LocalFacts {
             obstacle: rebuild::obstacle(resource, node)?,
             space: Space::measure(resource, node, request.old)?,
             has_old_data: rebuild::has_old(resource, node)?,
@@ -115,12 +118,6 @@ impl Facts {
     }
 
     fn refusal(self, node: &str, request: &Request) -> Option<String> {
-        if self.is_only_writable {
-            return Some(format!("{node} is the only writable node: rebuild the other one"));
-        }
-        if self.is_primary {
-            return Some(format!("{node} is primary: run `baton switchover` first"));
-        }
         let mut needed = self.space.needed_for_copy();
         if request.trigger.is_automatic() {
             needed = self.space.needed_unattended();
@@ -140,11 +137,6 @@ impl Facts {
     }
 
     fn automatic_refusal(&self, node: &str, trigger: &Trigger) -> Option<String> {
-        if let Some(database) = &self.other_primary {
-            return Some(format!(
-                "{node} is the primary of {database}, which a rebuild would stop"
-            ));
-        }
         if *trigger == Trigger::Divergence {
             if let Some(other) = &self.preceding_node {
                 return Some(format!(
@@ -245,12 +237,9 @@ mod tests {
             cause: String::new(),
             follows_failover: false,
         };
-        let refused = |change: fn(&mut Facts)| {
+        let refused = |change: fn(&mut LocalFacts)| {
             [Trigger::Administrator, healing.clone(), Trigger::Divergence].map(|trigger| {
-                let mut facts = Facts {
-                    is_only_writable: false,
-                    is_primary: false,
-                    other_primary: None,
+                let mut facts = LocalFacts {
                     obstacle: None,
                     space: Space {
                         free: 701,
@@ -272,14 +261,9 @@ mod tests {
             })
         };
         assert_eq!(refused(|_| {}), [false; 3]);
-        assert_eq!(refused(|it| it.is_primary = true), [true; 3]);
         assert_eq!(refused(|it| it.space.free = 550), [true; 3]);
         assert_eq!(refused(|it| it.space.free = 600), [false, true, true]);
         assert_eq!(refused(|it| it.hold = Some(String::new())), [false, true, true]);
-        assert_eq!(
-            refused(|it| it.other_primary = Some(String::new())),
-            [false, true, true]
-        );
         assert_eq!(refused(|it| it.has_old_data = true), [false, false, true]);
     }
 }

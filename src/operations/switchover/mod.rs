@@ -4,21 +4,21 @@
 //! the agents set theirs again, whatever happens to this command.
 
 pub(crate) mod drain;
-pub(super) mod obstacles;
+pub(crate) mod slow_primary;
 pub(crate) mod warmup;
 mod watch;
 
 use std::time::{Duration, Instant};
 
-use self::obstacles::{obstacle, older_follower};
 use self::watch::{Progress, Watch};
 use super::Answer;
 use crate::cluster::configuration::Configuration;
 use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
-use crate::health::failover::{candidates, with_preference};
+use crate::health::failover::targets;
 use crate::health::model::{Problem, Summary};
+use crate::health::obstacles::{Action, Facts, Obstacle, OldPrimary, successor};
 use crate::health::summary::summarize;
 use crate::mysql::admin::overview::{FailedAction, Overview};
 use crate::mysql::records::history::{self, Promotion, REQUEST_LASTS};
@@ -48,13 +48,6 @@ pub(crate) struct Plan {
     remarks: Vec<String>,
     /// The nodes that replicate now, and the old primary.
     followers: Vec<String>,
-}
-
-/// What becomes of the primary's server after the move.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OldPrimary {
-    Replicates,
-    Stops,
 }
 
 pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, consent: Consent) -> Result<Health> {
@@ -100,56 +93,65 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, consent: C
 pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>, old: OldPrimary) -> Result<Answer<Plan>> {
     context.status()?;
     let overview = context.overview()?;
-    let summary = summarize(context, &overview);
-    let refuse = |reason: String| Ok(Answer::No(format!("{reason}. Nothing was changed.")));
-    // A primary that is out of connections still accepts the administrator on its own node.
-    let is_writable =
-        |node: &String| summary.service.is_writable() || overview.member(node).is_some_and(|it| it.is_writable());
-    let Some(from) = summary.primary.clone().filter(is_writable) else {
-        return refuse("There is no writable primary: see `baton explain`".to_owned());
+    let refuse = |reason: &str| Ok(Answer::No(format!("{reason}. Nothing was changed.")));
+    let facts = facts_for_move(context, &overview);
+    let Some(from) = facts.writable_primary().map(|primary| primary.name.clone()) else {
+        return refuse(&Obstacle::NoWritablePrimary.to_string());
     };
     wanted.map_or(Ok(()), |wanted| context.require(wanted))?;
     if wanted == Some(from.as_str()) {
-        return refuse(format!("{from} is already the primary"));
+        return refuse(&format!("{from} is already the primary"));
     }
     for node in std::iter::once(from.as_str()).chain(wanted) {
         context.require_service(node)?;
     }
-    let mut targets = context.nodes();
-    targets.retain(|node| *node != from && wanted.is_none_or(|wanted| wanted == node));
-    targets.sort_by_key(|node| std::cmp::Reverse(with_preference(context, node, context.score(node))));
-    // Unlike in a failover, the old primary takes part in the proof.
-    let candidates = candidates(context, &overview, &[]);
-    let mut refusals = Vec::new();
-    for to in targets {
-        let candidate = candidates.iter().find(|candidate| candidate.node == to);
-        let stopping = (old == OldPrimary::Stops).then_some(from.as_str());
-        let found = obstacle(context, &overview, &to, candidate);
-        if let Some(obstacle) = found.or_else(|| older_follower(&overview, &to, stopping)) {
-            refusals.push(format!("{to} cannot be promoted: {obstacle}"));
-            continue;
-        }
-        let followers = overview
-            .members
-            .iter()
-            .filter(|it| it.node != to && (it.node == from || it.replicates()));
-        return Ok(Answer::Yes(Plan {
-            old,
-            remarks: remarks(&summary, &overview, &to),
-            followers: followers.map(|member| member.node.clone()).collect(),
-            from,
-            to,
-        }));
+    let mut targets = targets(context);
+    targets.retain(|node| wanted.is_none_or(|wanted| wanted == node));
+    let to = match successor(&facts, &targets, |node| Action::Switchover(node, old)) {
+        Ok(to) => to.to_owned(),
+        Err(reason) => return refuse(&reason),
+    };
+    let followers = overview
+        .members
+        .iter()
+        .filter(|it| it.node != to && (it.node == from || it.replicates()));
+    Ok(Answer::Yes(Plan {
+        old,
+        remarks: remarks(&summarize(context, &overview), &overview, &to),
+        followers: followers.map(|member| member.node.clone()).collect(),
+        from,
+        to,
+    }))
+}
+
+/// Also asks each replica whether it has the binary logs that the others would need.
+fn facts_for_move(context: &ClusterContext, overview: &Overview) -> Facts {
+    let mut facts = Facts::of(context, overview);
+    for node in facts
+        .nodes
+        .iter_mut()
+        .filter(|node| !node.needs_switchover && node.refusal.is_none())
+    {
+        node.refusal = overview.stranded_by(&node.name).map(|(follower, purged)| {
+            format!(
+                "it has purged binary logs that {follower} still needs (up to {purged}); wait until {follower} has caught up"
+            )
+        });
     }
-    if refusals.is_empty() {
-        return refuse(format!("There is no node other than {from}"));
-    }
-    refuse(refusals.join(". "))
+    facts
 }
 
 fn remarks(summary: &Summary, overview: &Overview, to: &str) -> Vec<String> {
     let channels = summary.primary.as_ref().and_then(|node| overview.other_channels(node));
     let mut remarks = Vec::from_iter(channels.map(|text| format!("The {text}.")));
+    for member in &overview.members {
+        for work in &member.work {
+            remarks.push(format!(
+                "On {}, {} is running, and may have to be repeated.",
+                member.node, work.kind
+            ));
+        }
+    }
     if let Some(lag) = lag(overview, to).filter(|lag| *lag > CLOSE) {
         remarks.push(format!(
             "{to} is {lag} s behind: it catches up first, while writes continue."
@@ -259,19 +261,22 @@ fn recorded_pause(context: &ClusterContext) -> Option<Duration> {
     entry.ok()?.downtime()
 }
 
-/// Drains the primary and raises the target's score. Returns whether Pacemaker acted on it; if not, the score is restored.
+/// Drains the primary and raises the target's score. Returns whether Pacemaker acted on it.
 fn request(context: &mut ClusterContext, plan: &Plan, watch: &mut Watch) -> Result<bool> {
     let (from, to) = (&plan.from, &plan.to);
-    let before = context
-        .score(to)
-        .map_or("-INFINITY".to_owned(), |score| score.to_string());
+    let before = context.score(to);
     if let Some(drained) = drain::run(context, from, to) {
         watch.held_since = Instant::now().checked_sub(drained.held);
     } else if !watch.look(context).has_begun() {
         raise_score(context, to)?;
     }
-    let deadline = Deadline::after(REQUEST_LASTS);
     watch.await_usual_move();
+    await_beginning(context, to, before, watch)
+}
+
+/// Returns whether Pacemaker acts on the raised score of `to`. If not, that node gets back the score that it had `before`.
+fn await_beginning(context: &mut ClusterContext, to: &str, before: Option<i64>, watch: &mut Watch) -> Result<bool> {
+    let deadline = Deadline::after(REQUEST_LASTS);
     let began = deadline.poll("the beginning of the switchover", STEP, || {
         if watch.look(context).has_begun() || context.has_left(to) {
             return Ok(Some(()));
@@ -283,7 +288,7 @@ fn request(context: &mut ClusterContext, plan: &Plan, watch: &mut Watch) -> Resu
     if began.is_ok() {
         return Ok(true);
     }
-    context.set_score(to, &before)?;
+    context.set_score(to, &before.map_or("-INFINITY".to_owned(), |score| score.to_string()))?;
     // A slow demotion is invisible until it ends.
     context.await_idle(END);
     Ok(watch.look(context).has_begun())

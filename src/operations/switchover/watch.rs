@@ -56,15 +56,19 @@ pub(super) struct Watch {
 
 impl Watch {
     pub(super) fn new(context: &ClusterContext, from: &str) -> Result<Watch> {
+        Ok(Watch::of(context, from, context.overview()?))
+    }
+
+    pub(super) fn of(context: &ClusterContext, from: &str, before: Overview) -> Watch {
         let addresses = context.addresses().into_iter().map(|address| address.id);
-        Ok(Watch {
+        Watch {
             addresses: addresses.filter(|address| context.runs_on(address, from)).collect(),
             from: from.to_owned(),
-            before: context.overview()?,
+            before,
             last_served: Instant::now(),
             held_since: None,
             has_begun: false,
-        })
+        }
     }
 
     pub(super) fn pause(&self) -> Duration {

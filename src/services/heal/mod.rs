@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::report::Publisher;
 use crate::context::ClusterContext;
 use crate::error::Result;
+use crate::health::obstacles::{self, Facts, obstacles};
 use crate::mysql::admin::overview::NodeReport;
 use crate::mysql::admin::retry;
 use crate::mysql::records::repairs::{self, Action};
@@ -37,10 +38,12 @@ impl Healer {
         report: &mut NodeReport,
         publisher: &mut Publisher,
     ) -> Result<()> {
-        let Ok(status) = context.status() else { return Ok(()) };
-        // A failover and an administrator's maintenance come first.
-        let is_calm = status.quorum && !status.nodes.iter().any(|node| node.unclean);
-        if !is_calm || context.require_service(&context.own_name).is_err() || context.has_left(&context.own_name) {
+        if !obstacles(
+            &Facts::of_pacemaker(context),
+            obstacles::Action::SelfHeal(&context.own_name),
+        )
+        .is_empty()
+        {
             return Ok(());
         }
         let (id, node) = (&context.resource.id, &context.own_name);

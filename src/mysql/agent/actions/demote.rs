@@ -18,7 +18,7 @@ use crate::ocf::{Outcome, log};
 use crate::sys::clock;
 use crate::sys::process::Process;
 
-/// A primary that does not answer for so long is killed. Its monitor has failed or will fail, and waiting delays its successor.
+/// A failed primary that does not answer for so long is killed: waiting delays its successor.
 const ANSWER: Duration = Duration::from_secs(1);
 /// How often a recovering server is checked.
 const STEP: Duration = Duration::from_millis(20);
@@ -63,11 +63,12 @@ fn kill(resource: &Resource<'_>, reason: &str) -> Result<Outcome> {
     Ok(Outcome::SUCCESS)
 }
 
-/// Looks at the server, but does not wait for the answer of a process that a signal has stopped.
+/// A server that its monitor has not given up is only slow, and gets as much time as a monitor would give it.
 fn look(resource: &Resource<'_>) -> Result<Seen> {
+    let has_failed = resource.cluster.has_withdrawn_score();
     match resource.server.liveness()? {
         Liveness::Absent => Ok(Seen::Absent),
-        Liveness::Running(process) if process.is_frozen() => {
+        Liveness::Running(process) if has_failed && process.is_frozen() => {
             let how = format!("process {} is suspended by {}", process.pid, Signal::SIGSTOP);
             Ok(Seen::Running(process, Answer::Silent(how)))
         }
@@ -75,9 +76,11 @@ fn look(resource: &Resource<'_>) -> Result<Seen> {
             let patience = resource.config.hang_timeout;
             // One that has just recovered may be busy for a while, and serves nobody yet.
             let has_recovered = await_recovery(resource, &process);
-            resource
-                .server
-                .look(if has_recovered { patience } else { ANSWER.min(patience) })
+            resource.server.look(if has_recovered || !has_failed {
+                patience
+            } else {
+                ANSWER.min(patience)
+            })
         }
     }
 }

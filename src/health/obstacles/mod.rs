@@ -1,0 +1,317 @@
+//! What stands in the way of an action. Commands, their dry runs, the automation and the status all ask [`obstacles`].
+
+mod facts;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+
+pub(crate) use facts::{Facts, NodeFacts, Presence, forbidding_constraint};
+
+use crate::mysql::state::{Series, WorkKind};
+
+/// A replica that is more seconds behind would not serve soon after an automatic handover.
+const MAX_HANDOVER_LAG: u64 = 5;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Action<'a> {
+    /// Anything for which Pacemaker must start, stop or move the server of this node.
+    Manage(&'a str),
+    Switchover(&'a str, OldPrimary),
+    /// The automatic switchover from a slow primary to this node.
+    Handover(&'a str),
+    /// A standby or a restart. The primary also needs a switchover.
+    StopServer(&'a str),
+    StopAllServers,
+    Rebuild(&'a str),
+    AutomaticRebuild(&'a str),
+    /// Any automatic repair of this node.
+    SelfHeal(&'a str),
+    /// A restore into the live primary.
+    Restore,
+}
+
+/// What becomes of the primary's server after a switchover.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OldPrimary {
+    Replicates,
+    Stops,
+    /// Its node shuts down in any case, and ends any work there.
+    ShutsDown,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    // In the cluster.
+    NoQuorum,
+    Unclean(String),
+    Maintenance(String),
+    Work(WorkKind, String),
+    UnreadableReports,
+    NoWritablePrimary,
+    /// With the former primary.
+    HandedOver(String),
+    /// This resource runs with the primary, and would take its load along.
+    LoadMovesAlong(String),
+    // In the node that would be stopped.
+    IsPrimary(String),
+    OnlyWritable(String),
+    OtherPrimary {
+        node: String,
+        database: String,
+    },
+    // In the node that would be promoted.
+    NotReady,
+    ShuttingDown,
+    Banned(String),
+    LoginFails(String),
+    Damaged(String),
+    Refused(String),
+    OlderFollower {
+        follower: String,
+        older: String,
+        newer: String,
+    },
+    MayDiffer,
+    NotSemiSync,
+    NotFast,
+    Lags(u64),
+    FailedHook,
+    BannedResource(String),
+}
+
+/// The most important first. Empty if the action may begin.
+pub(crate) fn obstacles(facts: &Facts, action: Action<'_>) -> Vec<Obstacle> {
+    let mut search = Search {
+        facts,
+        found: Vec::new(),
+    };
+    match action {
+        Action::Manage(node) => search.manage(&facts.node(node)),
+        Action::Switchover(to, old) => search.switchover(&facts.node(to), old),
+        Action::Handover(to) => search.handover(&facts.node(to)),
+        Action::StopServer(node) => search.stop_server(&facts.node(node)),
+        Action::StopAllServers => search.work_anywhere(WorkKind::LiveRestore),
+        Action::Rebuild(node) => search.rebuild(&facts.node(node)),
+        Action::AutomaticRebuild(node) => search.automatic_rebuild(&facts.node(node)),
+        Action::SelfHeal(node) => search.self_heal(&facts.node(node)),
+        Action::Restore => search.restore(),
+    }
+    search.found
+}
+
+struct Search<'a> {
+    facts: &'a Facts,
+    found: Vec<Obstacle>,
+}
+
+impl Search<'_> {
+    fn add_if(&mut self, applies: bool, obstacle: Obstacle) {
+        if applies && !self.found.contains(&obstacle) {
+            self.found.push(obstacle);
+        }
+    }
+
+    fn work(&mut self, node: &NodeFacts, kind: WorkKind) {
+        self.add_if(node.work.contains(&kind), Obstacle::Work(kind, node.name.clone()));
+    }
+
+    fn work_anywhere(&mut self, kind: WorkKind) {
+        for node in &self.facts.nodes {
+            self.work(node, kind);
+        }
+    }
+
+    fn manage(&mut self, node: &NodeFacts) {
+        self.add_if(node.is_in_maintenance, Obstacle::Maintenance(node.name.clone()));
+    }
+
+    /// Pacemaker orders every start and every promotion after the fencing of a lost node.
+    fn starts(&mut self) {
+        self.add_if(!self.facts.has_quorum, Obstacle::NoQuorum);
+        for node in &self.facts.unclean {
+            self.found.push(Obstacle::Unclean(node.clone()));
+        }
+    }
+
+    /// A demotion and a stop end the sessions of this work.
+    fn sessions(&mut self, node: &NodeFacts) {
+        self.work(node, WorkKind::LiveRestore);
+        self.work(node, WorkKind::Donor);
+    }
+
+    fn switchover(&mut self, to: &NodeFacts, old: OldPrimary) {
+        let Some(from) = self.facts.writable_primary() else {
+            return self.found.push(Obstacle::NoWritablePrimary);
+        };
+        self.manage(from);
+        self.manage(to);
+        self.starts();
+        if old != OldPrimary::ShutsDown {
+            self.sessions(from);
+        }
+        self.add_if(to.presence == Presence::Away, Obstacle::NotReady);
+        self.add_if(to.presence == Presence::ShuttingDown, Obstacle::ShuttingDown);
+        self.found.extend(to.ban.clone().map(Obstacle::Banned));
+        self.found.extend(to.login_error.clone().map(Obstacle::LoginFails));
+        if from.damage.is_none() {
+            self.found.extend(to.damage.clone().map(Obstacle::Damaged));
+        }
+        self.found.extend(to.refusal.clone().map(Obstacle::Refused));
+        for follower in &self.facts.nodes {
+            if follower.name != from.name || old == OldPrimary::Replicates {
+                self.found.extend(older_follower(follower, to));
+            }
+        }
+    }
+
+    /// No person weighs this move, so any doubt stands in its way.
+    fn handover(&mut self, to: &NodeFacts) {
+        let facts = self.facts;
+        self.found
+            .extend(facts.handed_over_by.clone().map(Obstacle::HandedOver));
+        self.switchover(to, OldPrimary::Replicates);
+        self.add_if(facts.has_unreadable_reports, Obstacle::UnreadableReports);
+        let Some(from) = facts.writable_primary() else { return };
+        for node in [from, to] {
+            for kind in &node.work {
+                self.work(node, *kind);
+            }
+        }
+        if from.has_busy_neighbours {
+            self.found.extend(facts.companion.clone().map(Obstacle::LoadMovesAlong));
+        }
+        self.add_if(to.may_differ, Obstacle::MayDiffer);
+        // The demotion kills a server that is too slow for it.
+        self.add_if(!to.has_every_commit, Obstacle::NotSemiSync);
+        self.add_if(!to.is_fast, Obstacle::NotFast);
+        self.add_if(to.lag_seconds > MAX_HANDOVER_LAG, Obstacle::Lags(to.lag_seconds));
+        self.add_if(to.has_failed_hook, Obstacle::FailedHook);
+        self.found
+            .extend(to.banned_resource.clone().map(Obstacle::BannedResource));
+    }
+
+    fn stop_server(&mut self, node: &NodeFacts) {
+        self.manage(node);
+        self.add_if(node.is_only_writable_of_two, Obstacle::OnlyWritable(node.name.clone()));
+        self.sessions(node);
+    }
+
+    fn rebuild(&mut self, node: &NodeFacts) {
+        self.stop_server(node);
+        self.add_if(node.needs_switchover, Obstacle::IsPrimary(node.name.clone()));
+        // Its schema changes and the copy would wait for each other.
+        self.work_anywhere(WorkKind::LiveRestore);
+    }
+
+    fn automatic_rebuild(&mut self, node: &NodeFacts) {
+        self.rebuild(node);
+        self.self_heal(node);
+        if let Some(database) = node.other_primary.clone() {
+            let node = node.name.clone();
+            self.found.push(Obstacle::OtherPrimary { node, database });
+        }
+    }
+
+    fn self_heal(&mut self, node: &NodeFacts) {
+        self.starts();
+        self.manage(node);
+        self.add_if(node.presence == Presence::ShuttingDown, Obstacle::ShuttingDown);
+    }
+
+    fn restore(&mut self) {
+        self.work_anywhere(WorkKind::LiveRestore);
+        self.work_anywhere(WorkKind::Rebuild);
+    }
+}
+
+/// Replication from a newer release series to an older one can break at any statement.
+fn older_follower(follower: &NodeFacts, source: &NodeFacts) -> Option<Obstacle> {
+    let older = follower.version.clone()?;
+    let newer = source.version.clone()?;
+    let is_older = Series::of(&older, &newer) == Some(Series::Older);
+    is_older.then(|| Obstacle::OlderFollower {
+        follower: follower.name.clone(),
+        older,
+        newer,
+    })
+}
+
+/// The best node that may take over from the primary, or why none may. `targets` are in Pacemaker's order of preference.
+pub(crate) fn successor<'a>(
+    facts: &Facts,
+    targets: &'a [String],
+    action: impl Fn(&'a str) -> Action<'a>,
+) -> Result<&'a str, String> {
+    let mut refusals = Vec::new();
+    for target in targets {
+        match obstacles(facts, action(target)).first() {
+            None => return Ok(target),
+            Some(obstacle) if obstacle.applies_to_all_nodes(target) => return Err(obstacle.to_string()),
+            Some(obstacle) => refusals.push(format!("{target} cannot be promoted: {obstacle}")),
+        }
+    }
+    if refusals.is_empty() {
+        return Err("There is no node other than the primary".to_owned());
+    }
+    Err(refusals.join(". "))
+}
+
+impl Obstacle {
+    /// Whether another target than this one would fare no better.
+    fn applies_to_all_nodes(&self, target: &str) -> bool {
+        match self {
+            Obstacle::Maintenance(node) | Obstacle::Work(_, node) => node != target,
+            Obstacle::NoQuorum
+            | Obstacle::Unclean(_)
+            | Obstacle::UnreadableReports
+            | Obstacle::NoWritablePrimary
+            | Obstacle::HandedOver(_)
+            | Obstacle::LoadMovesAlong(_) => true,
+            _ => false,
+        }
+    }
+}
+
+/// "It" is the node that would be promoted.
+impl fmt::Display for Obstacle {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&match self {
+            Obstacle::NoQuorum => "This node has no quorum: see `baton status`".to_owned(),
+            Obstacle::Unclean(node) => {
+                format!("{node} is lost and not fenced yet, so Pacemaker starts and promotes nothing: see `baton status`")
+            }
+            Obstacle::Maintenance(node) => {
+                format!("{node} is in maintenance mode, so Pacemaker does not manage it: see `baton maintenance`")
+            }
+            Obstacle::Work(kind, node) => format!("On {node}, {kind} is running: wait until it has finished"),
+            Obstacle::UnreadableReports => "The agents' reports cannot be read".to_owned(),
+            Obstacle::NoWritablePrimary => "There is no writable primary: see `baton explain`".to_owned(),
+            Obstacle::HandedOver(node) => format!(
+                "{node} was slow too, and has handed over less than a day ago. The load is probably too high for any node"
+            ),
+            Obstacle::LoadMovesAlong(resource) => format!(
+                "Other programs use its CPU, and {resource} would move with the primary. The load is probably too high for any node"
+            ),
+            Obstacle::IsPrimary(node) => format!("{node} is primary: run `baton switchover` first"),
+            Obstacle::OnlyWritable(node) => format!("{node} is the only writable node: see baton status"),
+            Obstacle::OtherPrimary { node, database } => {
+                format!("{node} is the primary of {database}, which a rebuild would stop")
+            }
+            Obstacle::NotReady => "it is offline or in standby".to_owned(),
+            Obstacle::ShuttingDown => "it is shutting down".to_owned(),
+            Obstacle::Banned(text) | Obstacle::Damaged(text) | Obstacle::Refused(text) => text.clone(),
+            Obstacle::LoginFails(error) => format!("the other nodes cannot log in there to replicate ({error})"),
+            Obstacle::OlderFollower { follower, older, newer } => format!(
+                "it runs version {newer}, and {follower} would have to replicate from it with the older {older}; upgrade the \
+                 replicas first and the primary last, each after `baton standby NODE`"
+            ),
+            Obstacle::MayDiffer => "its rows may differ from the primary's (baton verify)".to_owned(),
+            Obstacle::NotSemiSync => "it is not known to have every commit".to_owned(),
+            Obstacle::NotFast => "it is not known to be faster".to_owned(),
+            Obstacle::Lags(seconds) => format!("it is {seconds} s behind"),
+            Obstacle::FailedHook => "one of its hooks has failed".to_owned(),
+            Obstacle::BannedResource(resource) => format!("{resource} runs with the primary, and cannot run there"),
+        })
+    }
+}

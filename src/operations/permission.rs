@@ -1,0 +1,26 @@
+//! Asks `health/obstacles` whether an action may begin.
+
+use crate::context::ClusterContext;
+use crate::error::{Error, Result};
+use crate::health::obstacles::{Action, Facts, obstacles};
+use crate::output;
+
+impl ClusterContext {
+    /// Prints the first obstacle, and returns whether there is one.
+    pub(crate) fn refuses(&self, action: Action<'_>) -> Result<bool> {
+        let found = obstacles(&Facts::of(self, &self.overview()?), action);
+        if let Some(obstacle) = found.first() {
+            output::say_wrapped("", &format!("{obstacle}. Nothing was changed."));
+        }
+        Ok(!found.is_empty())
+    }
+
+    /// Fails if Pacemaker starts, stops and moves nothing on this node.
+    pub(crate) fn require_service(&self, node: &str) -> Result<()> {
+        self.status()?;
+        match obstacles(&Facts::of_pacemaker(self), Action::Manage(node)).first() {
+            Some(obstacle) => Err(Error::State(obstacle.to_string())),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! `baton replace-slow-primary`: the automatic handover. A replica's monitor starts it when the primary asks for one.
+//!
+//! It is a switchover without a drain and a warm-up, which a slow node could not do in time.
+
+use std::time::Duration;
+
+use super::watch::Watch;
+use super::{await_beginning, facts_for_move, raise_score};
+use crate::cluster::Cluster;
+use crate::context::{COMMAND_TIMEOUT, ClusterContext};
+use crate::error::{Error, Result};
+use crate::health::Health;
+use crate::health::failover::targets;
+use crate::health::obstacles::{Action, successor};
+use crate::keys;
+use crate::mysql::records::handover::Record;
+use crate::ocf::env::Env;
+use crate::ocf::log;
+use crate::sys::deadline::Deadline;
+use crate::sys::files::{self, Lock};
+
+/// For each answer of the slow primary.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// Runs in the environment of the monitor, whose next run reports an error.
+pub(crate) fn run(resource: Option<&str>) -> Result<Health> {
+    // Pacemaker kills the whole process group of an action that it cancels.
+    nix::unistd::setsid().map_err(|errno| Error::os("starting a session", errno))?;
+    let resource = resource.ok_or_else(|| Error::State("this command needs --resource".to_owned()))?;
+    let Some(_lock) = Lock::try_take(&keys::HANDOVER_LOCK.path(resource))? else {
+        return Ok(Health::Fine);
+    };
+    log::open(&Env::from_process(), "mysql");
+    match take_over_if_possible(resource) {
+        Ok(()) => files::remove(&keys::HANDOVER_ERROR.path(resource))?,
+        Err(error) => keys::HANDOVER_ERROR.save(resource, &error.to_string())?,
+    }
+    Ok(Health::Fine)
+}
+
+/// The status names any obstacle.
+fn take_over_if_possible(resource: &str) -> Result<()> {
+    let mut context = ClusterContext::find(Some(resource), COMMAND_TIMEOUT)?;
+    context.patience = QUERY_TIMEOUT;
+    let overview = context.overview()?;
+    // The servers may have taken long to answer.
+    context.refresh()?;
+    let Some(epoch) = overview.epoch.clone().filter(|epoch| context.is_primary(&epoch.node)) else {
+        return Ok(());
+    };
+    let latency = overview
+        .member(&epoch.node)
+        .and_then(|primary| primary.latency.as_ref());
+    if !latency.is_some_and(|latency| latency.needs_handover) {
+        return Ok(());
+    }
+    let node = context.own_name.clone();
+    let facts = facts_for_move(&context, &overview);
+    if successor(&facts, &targets(&context), Action::Handover) != Ok(&node) {
+        return Ok(());
+    }
+
+    log::warning(&format!(
+        "{} is slow, and has lost most of its commits: {node} takes over",
+        epoch.node
+    ));
+    let cluster = Cluster::outside_action(context.tools.with(Deadline::after(COMMAND_TIMEOUT)), resource, &node);
+    let record = Record {
+        at: context.observed_at,
+        from: epoch.node.clone(),
+        epoch: epoch.number,
+    };
+    cluster.store(&keys::HANDOVER.name(resource), &record)?;
+    // The history finds the cause in Pacemaker's log of this.
+    cluster.set_private(&keys::SLOW_EPOCH.name(resource), &epoch.number.to_string())?;
+    let mut watch = Watch::of(&context, &epoch.node, overview);
+    let score = context.score(&node);
+    raise_score(&context, &node)?;
+    if await_beginning(&mut context, &node, score, &mut watch)? {
+        return Ok(());
+    }
+    Err(Error::State(
+        "Pacemaker did not move the primary: a constraint may hold it in place. See crm_mon".to_owned(),
+    ))
+}
