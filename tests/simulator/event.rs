@@ -23,6 +23,8 @@ pub(super) enum Event {
     Step(usize),
     Hear(usize),
     Proceed,
+    /// This replica takes over from a slow primary.
+    HandOver(usize),
     /// What the Pacemaker of a node without quorum does there.
     Demote(usize),
     Stop(usize),
@@ -50,6 +52,8 @@ pub(super) enum Event {
     Abort,
     Lag(usize),
     CatchUp(usize),
+    Slow(usize),
+    Fast(usize),
     // What people do.
     Forget(usize),
     Want(usize),
@@ -98,6 +102,9 @@ impl World {
                 Next::Begin(node, order) => return self.begun(node, &order, course),
             },
             Event::Abort => self.abort(),
+            Event::HandOver(node) => self.hand_over(node),
+            Event::Slow(node) => self.machine(node).is_slow = true,
+            Event::Fast(node) => self.machine(node).is_slow = false,
             Event::Crash(_)
             | Event::CrashBadly(_)
             | Event::Freeze(_)
@@ -233,7 +240,7 @@ impl World {
 type OfNode = fn(usize) -> Event;
 
 /// The words of events in a scenario: those with one node, and the others.
-const OF_ONE_NODE: [(&str, OfNode); 30] = [
+const OF_ONE_NODE: [(&str, OfNode); 33] = [
     ("receive", Event::Receive),
     ("apply", Event::Apply),
     ("connect", Event::Connect),
@@ -261,6 +268,9 @@ const OF_ONE_NODE: [(&str, OfNode); 30] = [
     ("kill", Event::Kill),
     ("lag", Event::Lag),
     ("catch-up", Event::CatchUp),
+    ("slow", Event::Slow),
+    ("fast", Event::Fast),
+    ("hand-over", Event::HandOver),
     ("forget", Event::Forget),
     ("want", Event::Want),
     ("semi-sync-off", Event::SemiSyncOff),

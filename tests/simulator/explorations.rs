@@ -1,8 +1,9 @@
 //! How far the exploration goes in a test, and on demand.
 
-use super::explore::{Budget, Faults, Report, Scope, explore};
+use super::explore::{Budget, Faults, Help, Report, Scope, explore};
 use super::scenario::Story;
 use super::world::{Settings, World};
+use crate::health::obstacles::Obstacle;
 use crate::ocf::env::Env;
 
 /// What every run of the tests explores, to the end.
@@ -96,6 +97,82 @@ fn explores_lone_boots_of_two_branches() {
     explore_lone_boots(
         &format!("power-off n1\npower-off n2\n{}{}", alone("n2", 'x'), alone("n1", 'y')),
         600,
+    );
+}
+
+/// Commits stop waiting for the replica, and anything may fail meanwhile.
+#[test]
+fn explores_a_slow_replica() {
+    let budget = Budget { epochs: 1, ..USUAL };
+    explore_after("setting slow-nodes\ncluster 2\nserving\nslow n2\n", budget, 1_000);
+}
+
+/// The same for the handover.
+#[test]
+fn explores_a_slow_primary() {
+    let budget = Budget { epochs: 1, ..USUAL };
+    explore_after("setting slow-nodes\ncluster 2\nserving\nslow n1\n", budget, 1_000);
+}
+
+/// The first harm that the automation does to a cluster that serves after `prologue`, if it overlooks the `ignored` obstacles.
+fn harm_after(prologue: &str, ignored: fn(&Obstacle) -> bool) -> Option<String> {
+    let scope = Scope {
+        budget: Budget {
+            commits: 1,
+            epochs: 3,
+            ..Budget::default()
+        },
+        faults: Faults::ALL,
+        eager: true,
+        most_states: 100_000,
+        help: Help::None,
+        ignored,
+    };
+    let report = explore(&world_after(&format!("setting slow-nodes\n{prologue}")), &scope);
+    println!("{prologue:?}: {}", shown(&report));
+    assert!(report.complete);
+    report.violation
+}
+
+#[test]
+fn reactions_to_slow_nodes_do_no_harm() {
+    for prologue in [
+        "cluster 2\nserving\nslow n2\n",
+        "cluster 2\nserving\nslow n1\n",
+        "cluster 2\nserving\nslow n1\nslow n2\n",
+        "cluster 2\nserving\nslow n1\nsetting demotion-times-out\n",
+        "serving\nslow n1\nslow n2\n",
+    ] {
+        assert_eq!(harm_after(prologue, |_| false), None, "{prologue}");
+    }
+}
+
+#[test]
+fn each_obstacle_prevents_harm_that_is_found_without_it() {
+    let prevents = |ignored: fn(&Obstacle) -> bool, prologue: &str, harm: &str| {
+        assert_eq!(harm_after(prologue, |_| false), None, "{prologue}");
+        let found = harm_after(prologue, ignored).unwrap_or_default();
+        assert!(found.contains(harm), "{prologue}{found}");
+    };
+    prevents(
+        |obstacle| matches!(obstacle, Obstacle::Unclean(_)),
+        "serving\nsetting fencing-fails\npower-off n3\nrest\nslow n1\n",
+        "no server becomes writable again",
+    );
+    prevents(
+        |obstacle| matches!(obstacle, Obstacle::Damaged(_)),
+        "cluster 2\nserving\nsetting corrupt n2\nslow n1\n",
+        "n2 serves a corrupt table",
+    );
+    prevents(
+        |obstacle| matches!(obstacle, Obstacle::Work(..)),
+        "cluster 2\nserving\nsetting restoring n1\nslow n1\n",
+        "a restore has lost its primary",
+    );
+    prevents(
+        |obstacle| matches!(obstacle, Obstacle::HandedOver(_)),
+        "cluster 2\nserving\nsetting load-follows-primary\nslow n1\n",
+        "the primary has moved twice",
     );
 }
 
@@ -199,6 +276,8 @@ fn explore_after(prologue: &str, usual: Budget, least_states: usize) {
         faults: Faults::ALL,
         eager: number("EAGER", 1) == 1,
         most_states: usize::from(number("MILLIONS", 2)) * 1_000_000,
+        help: Help::Repairs,
+        ignored: |_| false,
     };
     let report = explore(&world_after(prologue), &scope);
     println!("{budget:?}: {}", shown(&report));

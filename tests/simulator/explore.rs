@@ -12,9 +12,10 @@ use std::time::Instant;
 
 use super::action::{Course, Ended, Operation};
 use super::event::Event;
-use super::invariants;
 use super::stage::Reach;
 use super::world::World;
+use super::{handover, invariants};
+use crate::health::obstacles::Obstacle;
 use crate::mysql::state::Record;
 
 /// How often each kind of event may happen on the way to a world.
@@ -99,6 +100,17 @@ pub(super) struct Scope {
     pub(super) eager: bool,
     /// Where to give up.
     pub(super) most_states: usize,
+    pub(super) help: Help,
+    /// The obstacles that the handover overlooks, to show what they prevent.
+    pub(super) ignored: fn(&Obstacle) -> bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Help {
+    /// Whatever is broken may be repaired at any time.
+    Repairs,
+    /// Nothing is repaired, and the automation must still do no harm.
+    None,
 }
 
 pub(super) fn explore(start: &World, scope: &Scope) -> Report {
@@ -141,7 +153,10 @@ impl Tree {
                 }
                 self.steps.push((at, successor.way));
                 let place = u32::try_from(self.steps.len() - 1).unwrap();
-                let broken = invariants::broken(&successor.state.world);
+                let mut broken = invariants::broken(&successor.state.world);
+                if scope.help == Help::None {
+                    broken.extend(handover::harm(&successor.state.world));
+                }
                 if let Some(broken) = successor.problem.into_iter().chain(broken).next() {
                     report.violation = Some(self.path(place, &broken, scope));
                     return Vec::new();
@@ -175,7 +190,7 @@ impl Tree {
 impl State {
     fn successors(&self, scope: &Scope) -> Vec<Successor> {
         let mut found = Vec::new();
-        for event in self.possible(scope.faults) {
+        for event in self.possible(scope) {
             let mut state = self.clone();
             if self.halted.is_some() {
                 state.left.interruptions -= 1;
@@ -256,6 +271,7 @@ impl Budget {
             | Event::Isolate(_)
             | Event::Separate(_)
             | Event::Cut(..)
+            | Event::Slow(_)
             | Event::Lag(_) => self.faults -= 1,
             Event::Kill(_) | Event::Mishap(..) | Event::Abort => self.mishaps -= 1,
             Event::ByHand(_, what) if what.heals() => {}
@@ -283,6 +299,8 @@ impl Budget {
             | Event::Heal(_)
             | Event::Mend(..)
             | Event::CatchUp(_)
+            | Event::Fast(_)
+            | Event::HandOver(_)
             | Event::Forget(_) => {}
         }
     }

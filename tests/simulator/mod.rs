@@ -9,6 +9,7 @@ mod event;
 mod explorations;
 mod explore;
 mod flow;
+mod handover;
 mod invariants;
 mod node;
 mod observed;

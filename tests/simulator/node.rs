@@ -169,6 +169,9 @@ impl LocalServer for FakeNode {
         };
         self.effect("make read-only", is_closed, |world, node| {
             observe(world, node)?;
+            if world.circumstances.demotion_times_out && world.machines[node].is_slow {
+                return Err(Fault::Timeout);
+            }
             if !is_closed(world, node) {
                 self.stage.say(|| "closes".to_owned());
             }

@@ -145,7 +145,11 @@ impl World {
             promote,
             demote,
         };
-        let steps = steps(&fence, &lists, &|node| online(node) && managed(node));
+        let mut steps = steps(&fence, &lists, &|node| online(node) && managed(node));
+        // Every start and every promotion is ordered after the fencing, and a demotion is not.
+        if self.circumstances.fencing_fails && !fence.is_empty() {
+            steps.retain(|step| matches!(step, Step::Run(_, Operation::Demote)));
+        }
         (!steps.is_empty()).then(|| Plan {
             lists: Rc::new(lists),
             steps,
@@ -299,6 +303,9 @@ impl World {
             }
         }
         self.machine(node).has_current_cib |= well && ended.order.operation == Operation::Promote;
+        if well && ended.order.operation == Operation::Promote {
+            self.move_load_to(node);
+        }
         if !expected {
             self.abort();
         }

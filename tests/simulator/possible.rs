@@ -2,14 +2,14 @@
 
 use super::by_hand::{BY_HAND, ByHand};
 use super::event::Event;
-use super::explore::{Faults, State};
+use super::explore::{Faults, Help, Scope, State};
 use super::pacemaker::{Member, Role};
 use super::server::Process;
 use super::stage::{Kind, Mishap};
 use super::world::Isolation;
 
 impl State {
-    pub(super) fn possible(&self, faults: Faults) -> Vec<Event> {
+    pub(super) fn possible(&self, scope: &Scope) -> Vec<Event> {
         let mut events = Vec::new();
         let world = &self.world;
         for node in world.nodes().filter(|node| Some(*node) != self.halted) {
@@ -20,11 +20,14 @@ impl State {
         }
         for node in world.nodes() {
             self.add_flow(node, &mut events);
-            self.add_recovery(node, &mut events);
+            if scope.help == Help::Repairs {
+                self.add_recovery(node, &mut events);
+            }
             if self.left.faults > 0 {
-                self.add_faults(node, faults, &mut events);
+                self.add_faults(node, scope.faults, &mut events);
             }
         }
+        events.extend(world.handovers(scope.ignored));
         if world.may_proceed(self.left.epochs > 0) {
             events.push(Event::Proceed);
         }
@@ -114,6 +117,7 @@ impl State {
         add(machine.instance.away, Event::Forget(node));
         add(machine.server.process == Process::Frozen, Event::Thaw(node));
         add(machine.server.lags, Event::CatchUp(node));
+        add(machine.is_slow, Event::Fast(node));
         add(without_quorum && up && !machine.server.read_only, Event::Demote(node));
         add(without_quorum && up && machine.server.read_only, Event::Stop(node));
         for (one, other) in &world.cut {

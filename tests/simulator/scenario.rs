@@ -51,6 +51,11 @@ impl Story {
         }
     }
 
+    pub(super) fn continue_from(&mut self, world: World) {
+        self.refused = vec![None; world.machines.len()];
+        self.world = world;
+    }
+
     /// A whole text with its traces written anew, and what was not as expected.
     pub(super) fn tell(text: &str) -> (String, Vec<String>) {
         let mut story = Story::new(3, Settings::default());
@@ -146,6 +151,12 @@ impl Story {
             ["loss", "bounded"] => settings.loss = "bounded",
             ["dual-primary"] => settings.mode = Mode::DualPrimary,
             ["lone-boots"] => settings.lone_boots = true,
+            ["slow-nodes"] => settings.reacts_to_slowness = true,
+            ["fencing-fails"] => self.world.circumstances.fencing_fails = true,
+            ["load-follows-primary"] => self.world.circumstances.load_follows_primary = true,
+            ["demotion-times-out"] => self.world.circumstances.demotion_times_out = true,
+            ["corrupt", node] => self.world.circumstances.corrupt = node_named(node),
+            ["restoring", node] => self.world.circumstances.restoring = node_named(node),
             ["eager"] => self.eager = true,
             ["acknowledgements", most] => settings.most = most.parse().map_err(|_| "not a number")?,
             _ => return Err("no such setting".to_owned()),

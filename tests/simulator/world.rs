@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::action::Action;
+use super::handover::Circumstances;
 use super::pacemaker::{Instance, Plan};
 use super::pair::{Address, PairState};
 use super::server::{Fake, Process, Transaction};
@@ -63,6 +64,7 @@ pub(super) struct World {
     /// Whether an administrator has ever accepted a loss. The CIB that says so may have been replaced.
     pub(super) loss_accepted: bool,
     pub(super) address: Address,
+    pub(super) circumstances: Circumstances,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -164,6 +166,7 @@ impl World {
             written: 0,
             loss_accepted: false,
             address: Address::default(),
+            circumstances: Circumstances::default(),
         }
     }
 
