@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
 use crate::error::Result;
-use crate::mysql::agent::host::Host;
 use crate::mysql::agent::host::locks::{Guarded, STAND_IN_TIMEOUT};
 use crate::mysql::config;
 use crate::mysql::server::connect;
