@@ -12,7 +12,7 @@ use crate::script::Expect::{CaughtUp, PrimaryOn, Prints, Whole};
 use crate::script::Step::{self, Baton, CleanUp, Expect, Shell, Sql, Steps, Type};
 use crate::script::Who::{Primary, Replica};
 
-const CREATE_TABLE: Step = Steps(&[
+pub(super) const CREATE_TABLE: Step = Steps(&[
     FORGET_OLD,
     Sql(
         Primary,
@@ -24,9 +24,9 @@ const CREATE_TABLE: Step = Steps(&[
     Expect(CaughtUp(Replica)),
 ]);
 const UPDATE_ROWS: Step = Sql(Primary, both("UPDATE app.victim SET k = k + 1"));
-const DROP_TABLE: Step = Sql(Primary, both("DROP TABLE app.victim"));
+pub(super) const DROP_TABLE: Step = Sql(Primary, both("DROP TABLE app.victim"));
 /// A server repairs recently written pages from the doublewrite buffer, and reads at its start those that it had cached.
-const CORRUPT_PAGE: Step = Steps(&[
+pub(super) const CORRUPT_PAGE: Step = Steps(&[
     KEEP_REPLICA_AWAY,
     Shell(
         Replica,
@@ -37,7 +37,7 @@ const CORRUPT_PAGE: Step = Steps(&[
     LET_REPLICA_COME,
     Expect(Whole),
 ]);
-const HEALS_AND_KEEPS_DATA: Step = Steps(&[
+pub(super) const HEALS_AND_KEEPS_DATA: Step = Steps(&[
     Expect(Prints(
         Replica,
         "ls /var/lib/mysql/.baton/old/app",

@@ -88,6 +88,31 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
+        name: "watcher-keeps-failing",
+        story: "no watcher can start, which the status shows for as long as it lasts",
+        runs: &[release(MARIADB, 2)],
+        bound: 3,
+        script: &[
+            has_one_watcher(Primary),
+            Shell(
+                Primary,
+                both("lock=$(ls /run/baton/*.watcher) && rm $lock && mkdir $lock && pkill -KILL --exact baton-watcher"),
+            ),
+            Expect(Prints(
+                Replica,
+                "baton status",
+                &[both("{primary}: the agent cannot keep the crash watcher running")],
+            )),
+            Shell(Primary, both("rmdir /run/baton/*.watcher")),
+            has_one_watcher(Primary),
+            Expect(Prints(
+                Replica,
+                "baton status | grep -c watcher",
+                &[both("exit status 1")],
+            )),
+        ],
+    },
+    Scenario {
         name: "watcher-in-maintenance",
         story: "the primary's server is restarted by hand in maintenance mode, and stays primary",
         runs: &[release(MARIADB, 3)],
