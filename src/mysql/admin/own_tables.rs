@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use crate::cluster::configuration::Resource;
 use crate::error::Result;
-use crate::mysql::agent::host::locks::{Guarded, STAND_IN_TIMEOUT};
+use crate::keys;
+use crate::mysql::agent::locks::{self, STAND_IN_TIMEOUT};
 use crate::mysql::config;
 use crate::mysql::server::connect;
 use crate::mysql::server::dialect::{own_tables, probe};
@@ -19,7 +20,7 @@ pub(crate) fn replicate(resource: &Resource, node: &str) -> Result<()> {
         return Ok(());
     }
     // MariaDB lets this user write after a demotion, which would leave an errant transaction.
-    let _lock = Host::open(&context, &config, None)?.lock(Guarded::Actions)?;
+    let _lock = locks::take(&context, keys::ACTIONS_LOCK)?;
     if probe::is_writable(&mut connection)? {
         own_tables::replicate(&mut connection)?;
     }

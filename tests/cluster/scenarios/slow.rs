@@ -134,7 +134,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Prints(Primary, "baton status", &[both("{primary} was slow too")])),
             Fast(Replica, SLOW_PRIMARY),
             Expect(Whole),
-            Shell(Replica, both("baton verify --table app.m")),
+            Shell(Replica, both("baton verify app.m")),
             Sql(Replica, both("DROP TABLE app.m")),
             FORGET_REACTIONS,
         ],
