@@ -38,7 +38,7 @@ check: ## quick checks without a cluster: format, lints, licences, unit and cont
 lint: ## run rustfmt, clippy, shellcheck, the type checker and the licence check; installs missing tools
 	tests/run lint
 
-reference: ## regenerate the command, parameter and JSON references in docs/
+reference: ## regenerate the command, parameter, JSON and state references in docs/
 	UPDATE=1 cargo test --bins cli::reference
 
 manual: ## build the manual as a searchable site in target/manual; installs mdbook if missing

@@ -298,8 +298,8 @@ A duration such as 500ms, 5s or 2min; a plain number means seconds.
 </parameter>
 <parameter name="max_probe_latency" required="0" reloadable="1">
 <longdesc lang="en">
-If the primary's own probes keep taking longer than this, its load does not explain it, and a semi-sync replica is fast,
-that replica takes over. 0 turns this off; baton setup sets 50ms.
+If the primary's own probes keep taking longer than this, and its clients have lost most of their commits, a fast semi-sync
+replica takes over in a switchover, at most once a day. 0 turns this off; baton setup sets 50ms.
 A duration such as 500ms, 5s or 2min; a plain number means seconds.
 </longdesc>
 <shortdesc lang="en">Latency from which a slow primary is replaced</shortdesc>

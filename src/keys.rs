@@ -50,7 +50,7 @@ keys! {
     POSITION: Attribute<Json<PositionReport>> = "position", Ignore;
     /// A replica's request to be registered for semi-sync.
     ACKER: Attribute<Json<AckerStatus>> = "acker", Ignore;
-    /// The same for a primary that writes format 1.
+    /// A replica's request to be registered, for a primary that writes format 1.
     STANDING: Attribute<PlainJson<Standing>> = "standing", Ignore;
     /// A survivor's position in format 1. It is only deleted.
     VOTE: Attribute<Text> = "vote", Ignore;
@@ -69,7 +69,7 @@ keys! {
     UNWELL: Mark<Text<bool>> = "unwell", Ignore;
     /// The node's last failed start or promotion.
     FAILURE: Attribute<Json<ActionFailure>> = "failure", Ignore;
-    /// The node's own copy of that.
+    /// The node's own copy of its last failed start or promotion.
     OWN_FAILURE: Mark<Json<ActionFailure>> = "failure", Ignore;
     /// What is worth knowing, and does not affect the server: a replaced program, stopped events, failed hooks and checks.
     NOTICES: Attribute<Json<Notices>> = "notices", Ignore;
@@ -110,9 +110,9 @@ keys! {
 
     /// How quickly the node responds.
     LATENCY: Attribute<Json<Latency>> = "latency", Ignore;
-    /// The same, with a primary's usual load and its last reaction to a slow replica.
+    /// The node's published latency, a primary's usual load, and its last reaction to a slow replica.
     SPEED_MEMORY: Mark<Json<SpeedMemory>> = "latency", Ignore;
-    /// When the figures were last published.
+    /// When the latency was last published.
     LATENCY_PUBLISHED: Mark<Empty> = "latency-figures", Ignore;
     /// The epoch of this primary.
     TERM: Mark<Text<u64>> = "term", Ignore;
@@ -126,20 +126,20 @@ keys! {
     HANDOVER: ClusterOption<Json<handover::Record>> = "handover", Ignore;
     /// Why this replica's last attempt at a handover failed.
     HANDOVER_ERROR: Mark<Text> = "handover-error", Ignore;
-    /// Held during such an attempt.
+    /// Held during an attempt at a handover.
     HANDOVER_LOCK: Mark<Empty> = "handover.lock", Ignore;
 
     // The connectivity check.
 
     /// Whether the node's pings are `stable` or `lost`.
     REPLIES: Attribute<Text> = "connectivity", Ignore;
-    /// The result of the last check.
+    /// The result of the last connectivity check.
     CONNECTIVITY: Mark<PlainJson<Connectivity>> = "connectivity", Ignore;
     /// Whether the last ping was answered.
     PING_ANSWERED: Mark<Text<bool>> = "ping-answered", Ignore;
     /// When a ping last failed.
     PING_FAILED: Mark<Empty> = "ping-failed", Ignore;
-    /// Exists if the node was promoted since the last answer.
+    /// Exists if the node was promoted since the last answered ping.
     PROMOTED_WITHOUT_PING: Mark<Empty> = "promoted-without-ping", Ignore;
 
     // The history.
@@ -181,7 +181,7 @@ keys! {
     EVENTS: ClusterOption<Json<RecordedEvents>> = "events", Fail;
     /// The events that this primary has recorded.
     EVENTS_SEEN: Mark<Text> = "events", Ignore;
-    /// When it last compared them with the cluster option.
+    /// When it last compared its events with the cluster option.
     EVENTS_COMPARED: Mark<Empty> = "events-compared", Ignore;
 
     // Commands and services.
@@ -190,7 +190,7 @@ keys! {
     REPORT: Attribute<Json<NodeReport>> = "report", Ignore;
     /// The backups, restores and rebuilds that the node's processes run. It expires unless it is renewed.
     WORK: Attribute<Json<work::Lease>> = "work", Fail;
-    /// A directory with a file for each of them.
+    /// A directory with a file for each running backup, restore or rebuild.
     WORK_FILES: Mark<Empty> = "work", Fail;
     /// Damage that the server has logged.
     DAMAGE: StateFile<Json<admin::damage::Noted>> = "damage.json", Fail;
@@ -208,7 +208,7 @@ keys! {
     AUTOMATIC_REBUILD: StateFile<Text> = "automatic-rebuild", Ignore;
     /// The output of a rebuild by `on_divergence`.
     REBUILD_LOG: StateFile<Text> = "rebuild.log", Ignore;
-    /// When that was last started.
+    /// When a rebuild by `on_divergence` was last started.
     REBUILD_STARTED: Mark<Empty> = "rebuild", Ignore;
     /// Asks the running rebuild to end.
     REBUILD_CANCELED: Mark<Empty> = "rebuild.cancel", Ignore;
@@ -220,7 +220,7 @@ keys! {
     COPY_ERROR: Attribute<Text> = "copy-error", Ignore;
     /// A request to check a server's options.
     OPTIONS_REQUEST: Attribute<Text> = "check-options", Ignore;
-    /// The reply to it.
+    /// The reply to that request.
     OPTIONS_REPLY: Attribute<PlainJson<admin::options::Reply>> = "checked-options", Ignore;
     /// The backup settings.
     BACKUP_SETTINGS: ClusterOption<Json<BackupSettings>> = "backup", Fail;
@@ -258,7 +258,7 @@ keys! {
     ACCEPTED_LOSSES: ClusterOption<Text<u64>> = "accepted-losses", Ignore;
     /// Two primaries: the last 20 server failures and fencings.
     INCIDENTS: ClusterOption<List<Incident>> = "incidents", Fail;
-    /// Two primaries: `recorded` once those are current.
+    /// Two primaries: `recorded` once the list of incidents is current.
     INCIDENTS_RECORDED: Mark<Text> = "incidents", Ignore;
     /// Two primaries: what the last monitor found.
     FINDING: Mark<Text> = "finding", Ignore;
@@ -272,7 +272,7 @@ keys! {
     RELEASED: Mark<Empty> = "released", Ignore;
     /// Two primaries: the applier's error.
     CONFLICT: Mark<Text> = "conflict", Ignore;
-    /// Two primaries: the rows of that conflict.
+    /// Two primaries: the rows of a conflict.
     CONFLICT_ROWS: Attribute<PlainJson<Vec<String>>> = "conflict-rows", Ignore;
     /// Two primaries: an unfinished repair.
     REPAIR: StateFile<Json<dual_primary::resolve::Journal>> = "repair.json", Fail;

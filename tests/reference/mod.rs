@@ -5,6 +5,7 @@
 mod commands;
 mod json;
 mod parameters;
+mod state;
 
 use std::path::Path;
 
@@ -25,6 +26,11 @@ fn the_parameter_reference_is_current() {
 #[test]
 fn the_json_reference_is_current() {
     check_or_update("docs/json.md", &json::page());
+}
+
+#[test]
+fn the_state_reference_is_current() {
+    check_or_update("docs/state.md", &state::page());
 }
 
 /// Compares the file with `page`, after writing it if `UPDATE` is set.
