@@ -166,7 +166,13 @@ impl World {
             .filter(|node| score(*node).is_some())
             .collect();
         let wanted = self.wanted.filter(|wanted| able.contains(wanted));
-        wanted.or_else(|| able.into_iter().rev().max_by_key(|node| score(*node)))
+        // Of two with the same score, Pacemaker keeps the one that is promoted (`cmp_promotable_instance`).
+        let is_promoted = |node: usize| self.machines[node].instance.role == Role::Promoted;
+        wanted.or_else(|| {
+            able.into_iter()
+                .rev()
+                .max_by_key(|node| (score(*node), is_promoted(*node)))
+        })
     }
 
     /// The node's power is off, for certain.
