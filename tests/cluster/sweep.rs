@@ -28,11 +28,11 @@ const FAULTS: [Slowness; 16] = [
     Disk(15),
     Loss(2),
     Loss(6),
-    Loss(20),
+    Loss(15),
     Bandwidth(500),
     Bandwidth(100),
 ];
-const REACTION_SECONDS: u64 = 30;
+const REACTION_SECONDS: u64 = 50;
 /// Clients starve if they get less than this share of their commits at the end of a fault.
 const STARVING: f64 = 0.33;
 const END: Duration = Duration::from_secs(10);

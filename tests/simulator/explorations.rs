@@ -104,14 +104,22 @@ fn explores_lone_boots_of_two_branches() {
 #[test]
 fn explores_a_slow_replica() {
     let budget = Budget { epochs: 1, ..USUAL };
-    explore_after("setting slow-nodes\ncluster 2\nserving\nslow n2\n", budget, 1_000);
+    explore_after("setting slow-nodes\ncluster 2\nserving\nslow n2\n", budget, 20_000);
 }
 
-/// The same for the handover.
+/// The same for the handover, while the last commit is still in the successor's relay log.
 #[test]
 fn explores_a_slow_primary() {
-    let budget = Budget { epochs: 1, ..USUAL };
-    explore_after("setting slow-nodes\ncluster 2\nserving\nslow n1\n", budget, 1_000);
+    let budget = Budget {
+        commits: 0,
+        epochs: 1,
+        ..USUAL
+    };
+    explore_after(
+        "setting slow-nodes\ncluster 2\nserving\nlag n2\nwrite n1 x\nslow n1\n",
+        budget,
+        5_000,
+    );
 }
 
 /// The first harm that the automation does to a cluster that serves after `prologue`, if it overlooks the `ignored` obstacles.
