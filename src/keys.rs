@@ -192,7 +192,7 @@ keys! {
     WORK: Attribute<Json<work::Lease>> = "work", Fail;
     /// A directory with a file for each running backup, restore or rebuild.
     WORK_FILES: Mark<Empty> = "work", Fail;
-    /// Damage that the server has logged.
+    /// [Damage](rebuild.md#corrupt-files) that was confirmed, with its evidence.
     DAMAGE: StateFile<Json<admin::damage::Noted>> = "damage.json", Fail;
     /// The tables that `baton verify` has found to differ.
     VERIFIED: ClusterOption<Json<comparisons::Record>> = "verified", Fail;

@@ -26,6 +26,8 @@ const MAX_CLAIMS: usize = 32;
 const CHECK_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// Between two runs of `CHECK TABLE` for one table, however often the log names it.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3600);
+/// Between two attempts to open a damaged table, each of which adds to the error log.
+const REOPEN_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Noted {
@@ -57,6 +59,7 @@ pub(super) struct Examiner {
     unchecked: BTreeMap<TableName, Suspect>,
     running: Option<(Suspect, JoinHandle<Result<bool>>)>,
     next_checks: BTreeMap<TableName, Deadline>,
+    next_open: Option<Deadline>,
 }
 
 impl Examiner {
@@ -113,7 +116,13 @@ impl Examiner {
                 self.queue_check(suspect);
                 matches!(self.check_tables(config), Some((checked, false)) if checked == *suspect)
             }
-            Some((suspect, evidence)) => evidence::is_gone(config, suspect, *evidence),
+            Some((_, Evidence::OpenFails)) if self.next_open.is_some_and(|next| !next.expired()) => false,
+            Some((suspect, Evidence::OpenFails)) => {
+                self.next_open = Some(Deadline::after(REOPEN_INTERVAL));
+                evidence::table_opens(config, suspect)
+            }
+            Some((suspect, Evidence::File)) => evidence::page_is_repaired(suspect),
+            Some((_, Evidence::Abort | Evidence::LostRedo)) => false,
             // This cannot be confirmed later, because the redo log catches up with the page.
             None if noted.damage.message.contains("is in the future") => false,
             None => {

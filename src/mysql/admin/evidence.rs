@@ -68,16 +68,16 @@ pub(super) fn find(config: &Config, suspect: &Suspect) -> Result<Finding> {
     })
 }
 
-/// Whether the check that found the damage no longer does.
-pub(super) fn is_gone(config: &Config, suspect: &Suspect, evidence: Evidence) -> bool {
-    match evidence {
-        Evidence::File => read_page(suspect).is_some_and(|page| page != Page::Damaged),
-        Evidence::OpenFails => matches!(
-            open_table(config, suspect),
-            Finding::Unconfirmed | Finding::NeedsCheck(_)
-        ),
-        Evidence::CheckTable | Evidence::Abort | Evidence::LostRedo => false,
-    }
+pub(super) fn page_is_repaired(suspect: &Suspect) -> bool {
+    read_page(suspect).is_some_and(|page| page != Page::Damaged)
+}
+
+/// Also if it no longer exists.
+pub(super) fn table_opens(config: &Config, suspect: &Suspect) -> bool {
+    matches!(
+        open_table(config, suspect),
+        Finding::Unconfirmed | Finding::NeedsCheck(_)
+    )
 }
 
 /// Crash recovery may be about to repair a torn page.
