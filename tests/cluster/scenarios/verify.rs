@@ -176,6 +176,8 @@ const NON_TRANSACTIONAL: Scenario = Scenario {
             ),
         ),
         Expect(CaughtUp(Replica)),
+        // After a crash, MySQL refuses to read a table that was open for writing.
+        Sql(Replica, both("FLUSH LOCAL TABLES")),
         WITHOUT_SELF_HEALING,
         Hit(Replica, Kill),
         AWAITS_COMPARISON,
@@ -206,10 +208,7 @@ const NON_TRANSACTIONAL: Scenario = Scenario {
                 Expect(Prints(
                     Successor,
                     "baton status",
-                    &[
-                        both("tables differ between the nodes: app.m"),
-                        both("not clone the rows of app.m"),
-                    ],
+                    &[both("failover is unknown"), both("not clone the rows of app.m")],
                 )),
                 Sql(Successor, both("ALTER TABLE app.m ENGINE = InnoDB")),
             ],
@@ -217,7 +216,7 @@ const NON_TRANSACTIONAL: Scenario = Scenario {
         Expect(Prints(
             Successor,
             LAST_REPAIR,
-            &[both("{primary} rebuilt"), both("non-transactional")],
+            &[both("{primary} rebuilt"), both("previous data")],
         )),
         Shell(Primary, both("ls /var/lib/mysql/.baton/old/app/m.*")),
         Expect(Whole),
