@@ -153,7 +153,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
 }
 
 /// For `baton maintain`, while Pacemaker runs no monitor.
-pub(crate) fn release_stalled_commits(resource: &Resource, node: &str) -> Result<()> {
+pub(crate) fn check_in_maintenance(resource: &Resource, node: &str) -> Result<()> {
     let (context, config) = config::of(resource, node, locks::STAND_IN_TIMEOUT)?;
     let host = Host::open(&context, &config, patience(Action::Monitor, &config))?;
     let Some(_lock) = locks::try_take(&context, keys::ACTIONS_LOCK)? else {

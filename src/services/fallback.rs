@@ -23,7 +23,7 @@ pub(crate) fn run(id: &str, node: &str) {
             (read_at, unmonitored) = (changed_at, found);
         }
         let Some(resource) = &unmonitored else { continue };
-        let result = mysql::release_stalled_commits(resource, node);
+        let result = mysql::check_in_maintenance(resource, node);
         errors.note(&format!("{id}: cannot check semi-sync replication"), &result);
     }
 }

@@ -12,7 +12,7 @@ use super::stage::{Exchange, Kind, Mishap, Pending, Reach, Stage};
 use super::world::{Mode, NAMES, Settings, World};
 use crate::error::Result;
 use crate::mysql::agent::actions::{demote, monitor, notify, promote, start};
-use crate::mysql::agent::replication::acknowledge;
+use crate::mysql::agent::replication::{ackers, acknowledge};
 use crate::mysql::agent::resource::Resource;
 use crate::mysql::config::{self, Config};
 use crate::ocf::env::{Context, Env};
@@ -21,6 +21,8 @@ use crate::ocf::{OcfCode, Outcome};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Operation {
     Monitor,
+    /// What `baton maintain` does for the monitor of a primary in maintenance mode.
+    StandIn,
     Start,
     Stop,
     Promote,
@@ -29,6 +31,13 @@ pub(super) enum Operation {
     StartAddress,
     /// `pre` or `post`, and of which operation.
     Notify(&'static str, &'static str),
+}
+
+impl Operation {
+    /// It runs again and again, outside any transition.
+    pub(super) fn is_periodic(self) -> bool {
+        matches!(self, Operation::Monitor | Operation::StandIn)
+    }
 }
 
 /// Which nodes a transition found in which state, and what it does with them.
@@ -64,6 +73,7 @@ impl Order {
     pub(super) fn name(&self) -> String {
         match self.operation {
             Operation::Monitor => "monitor".to_owned(),
+            Operation::StandIn => "stand-in".to_owned(),
             Operation::Start => "start".to_owned(),
             Operation::Stop => "stop".to_owned(),
             Operation::Promote => "promote".to_owned(),
@@ -217,6 +227,7 @@ fn perform(stage: &Rc<Stage>, order: &Order, settings: Settings, instances: usiz
     match order.operation {
         Operation::StartAddress => Ok(Outcome::SUCCESS),
         Operation::Monitor => monitor::run(&resource),
+        Operation::StandIn => ackers::check_in_maintenance(&resource).map(|()| Outcome::SUCCESS),
         Operation::Start => start::run(&resource),
         Operation::Promote => promote::run(&resource),
         Operation::Demote => demote::run(&resource),

@@ -212,7 +212,7 @@ impl World {
         match event {
             Event::Proceed => self.nodes().find(|node| {
                 let action = self.machines[*node].action.as_ref();
-                action.is_some_and(|action| action.order.operation != Operation::Monitor)
+                action.is_some_and(|action| !action.order.operation.is_periodic())
             }),
             event => event.actor(),
         }

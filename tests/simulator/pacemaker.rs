@@ -73,7 +73,7 @@ impl World {
     fn is_busy(&self) -> bool {
         self.quorate().into_iter().any(|node| {
             let action = self.machines[node].action.as_ref();
-            action.is_some_and(|action| action.order.operation != Operation::Monitor)
+            action.is_some_and(|action| !action.order.operation.is_periodic())
         })
     }
 
@@ -268,6 +268,9 @@ impl World {
             return;
         }
         let well = matches!(ended.code, OcfCode::Success);
+        if ended.order.operation == Operation::StandIn {
+            return;
+        }
         if ended.order.operation == Operation::StartAddress {
             self.address.holder = well.then_some(node);
             return;
@@ -277,7 +280,8 @@ impl World {
         }
         let instance = &mut self.machine(node).instance;
         let expected = match (ended.order.operation, instance.role) {
-            (Operation::Notify(..) | Operation::StartAddress, _) | (Operation::Monitor, Role::Stopped) => true,
+            (Operation::Notify(..) | Operation::StartAddress | Operation::StandIn, _)
+            | (Operation::Monitor, Role::Stopped) => true,
             (Operation::Monitor, Role::Unpromoted) => well,
             (Operation::Monitor, Role::Promoted) => ended.code == OcfCode::RunningPromoted,
             (Operation::Start | Operation::Stop | Operation::Promote | Operation::Demote, _) => well,
@@ -294,7 +298,7 @@ impl World {
             }
             // Whatever it left running ends with the node's power.
             (Operation::Stop, false) => instance.member = Member::Lost,
-            (Operation::Monitor | Operation::Notify(..) | Operation::StartAddress, true) => {}
+            (Operation::Monitor | Operation::Notify(..) | Operation::StartAddress | Operation::StandIn, true) => {}
             (Operation::Promote, false) => {
                 instance.role = Role::Promoted;
                 instance.must_demote = true;

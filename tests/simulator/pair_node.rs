@@ -32,7 +32,7 @@ pub(super) fn perform(resource: Resource<'_>, fake: &FakeNode, operation: Operat
             }
             stop_server(&fake.stage)?;
         }
-        Operation::Promote => unreachable!("a plain clone has no roles"),
+        Operation::Promote | Operation::StandIn => unreachable!("a plain clone has no roles"),
     }
     Ok(Outcome::SUCCESS)
 }

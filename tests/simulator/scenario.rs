@@ -134,6 +134,7 @@ impl Story {
                     self.monitor(node);
                 }
             }
+            "stand-in" => self.run(node(1)?, &Order::of(Operation::StandIn)),
             "pacemaker" => self.pacemaker(),
             "rest" => self.rest(),
             _ => match parse(command) {
