@@ -6,6 +6,7 @@ use std::io::{ErrorKind, PipeWriter, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdin, ExitStatus, Stdio};
+use std::sync::Arc;
 use std::time::Duration;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
@@ -17,6 +18,7 @@ use nix::unistd::Pid;
 use crate::error::{Error, Result, seconds};
 use crate::sys::deadline::Deadline;
 use crate::sys::exit::Exit;
+use crate::sys::pacer::{self, Pacer};
 use crate::sys::passwd::Account;
 use crate::sys::process::Process;
 
@@ -37,6 +39,7 @@ pub(crate) struct Command {
     inherits_environment: bool,
     /// The ids of the user and the group, in place of our own.
     account: Option<(u32, u32)>,
+    pacer: Option<Arc<pacer::Shared>>,
 }
 
 /// What a program that ended by itself left behind.
@@ -55,6 +58,7 @@ impl Command {
             variables: Vec::new(),
             inherits_environment: false,
             account: None,
+            pacer: None,
         }
     }
 
@@ -90,6 +94,12 @@ impl Command {
         let program = std::mem::replace(&mut self.program, "setpriv".to_owned());
         let options = ["--pdeathsig=KILL".to_owned(), "--".to_owned(), program];
         self.arguments.splice(0..0, options);
+        self
+    }
+
+    /// Lets the pacer stop and continue the program's process group.
+    pub(crate) fn paced(mut self, pacer: &Pacer) -> Command {
+        self.pacer = Some(pacer.shared());
         self
     }
 
@@ -204,7 +214,13 @@ impl Command {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .process_group(0);
-        command.spawn().map_err(|error| self.not_started(&error))
+        let child = command.spawn().map_err(|error| self.not_started(&error))?;
+        if let Some(pacer) = &self.pacer
+            && let Some(program) = Process::find(child.id().cast_signed())
+        {
+            pacer.add(program);
+        }
+        Ok(child)
     }
 
     /// Starts the program in `/` and in a process group of its own, with one pipe for stdout and stderr.

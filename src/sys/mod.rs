@@ -11,6 +11,7 @@ pub(crate) mod http;
 pub(crate) mod limit;
 pub(crate) mod meeting;
 pub(crate) mod netlink;
+pub(crate) mod pacer;
 pub(crate) mod parallel;
 pub(crate) mod passwd;
 pub(crate) mod ping;

@@ -180,6 +180,12 @@ impl Process {
     }
 }
 
+/// Whether this thread of this process is in an uninterruptible wait, as for a disk.
+pub(crate) fn waits_for_device(thread: i32) -> bool {
+    let stat = std::fs::read_to_string(format!("/proc/self/task/{thread}/stat"));
+    stat.is_ok_and(|stat| state(&stat) == Some('D'))
+}
+
 fn blocked_signals(task: &Path) -> Option<u64> {
     let status = std::fs::read_to_string(task.join("status")).ok()?;
     let mask = status.lines().find_map(|line| line.strip_prefix("SigBlk:"))?;
@@ -252,6 +258,15 @@ pub(crate) fn working_in(directory: &Path, executables: &[&str]) -> Vec<Process>
     processes
         .filter(|process| process.places().iter().any(works_there))
         .collect()
+}
+
+/// The members of the process groups that these processes lead.
+pub(crate) fn in_groups_of(leaders: &[Process]) -> Vec<Process> {
+    let is_member = |pid: &i32| {
+        let group = nix::unistd::getpgid(Some(Pid::from_raw(*pid)));
+        leaders.iter().any(|leader| group == Ok(Pid::from_raw(leader.pid)))
+    };
+    pids().filter(is_member).filter_map(Process::find).collect()
 }
 
 /// The kernel's id of this boot.

@@ -7,6 +7,7 @@ mod backup_cost;
 mod baseline;
 mod bench;
 mod by_example;
+mod capped_disk;
 mod checks;
 mod commands;
 mod degraded;
@@ -75,6 +76,9 @@ fn run(screen: &Screen, options: &Options) -> Result<bool> {
         Purpose::BackupCost => {
             let outcome = backup_cost::run(screen, &lab, options.workload(&lab));
             outcome.inspect_err(|problem| screen.say(problem)) == Ok(true)
+        }
+        Purpose::CappedDisk => {
+            capped_disk::run(screen, &lab, options.megabytes).inspect_err(|problem| screen.say(problem)) == Ok(true)
         }
         Purpose::FailoverCost => {
             failover_cost::run(screen, &lab, options).inspect_err(|problem| screen.say(problem)) == Ok(true)

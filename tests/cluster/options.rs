@@ -24,6 +24,8 @@ pub(crate) enum Purpose {
     Restores,
     /// Measure a backup and a restore of the production workload, at --megabytes and at a tenth of that
     BackupCost,
+    /// Measure the commits during backups, restores and a rebuild of --megabytes, with disk writes capped at 25 MiB/s
+    CappedDisk,
     /// Measure failovers under the production workload: with a backlog, a slow node or a cold cache
     FailoverCost,
     /// Make either node of a pair slow, in each way and degree
@@ -31,13 +33,14 @@ pub(crate) enum Purpose {
 }
 
 impl Purpose {
-    pub(crate) const WORDS: [&str; 8] = [
+    pub(crate) const WORDS: [&str; 9] = [
         "demo",
         "bench",
         "soak",
         "production",
         "restores",
         "backup-cost",
+        "capped-disk",
         "failover-cost",
         "sweep",
     ];

@@ -1,11 +1,9 @@
 //! The directories of backups and of temporary servers: who may enter them, and whether they have room.
 
-use std::fs::{DirBuilder, File, Permissions};
+use std::fs::{DirBuilder, Permissions};
 use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, lchown};
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 
@@ -148,23 +146,6 @@ pub(super) fn create_for(config: &Config, directory: &Path) -> Result<()> {
     files::private_directory(directory)?;
     lchown(directory, Some(account.uid), Some(account.gid))
         .map_err(|error| Error::file("cannot give away", directory, error))
-}
-
-/// Syncs the directory's file system in small steps while another program writes there. Otherwise the kernel collects up to
-/// gigabytes, and commits wait for seconds while it writes them all at once.
-pub(super) fn with_steady_writeback<T>(directory: &Path, work: impl FnOnce() -> Result<T>) -> Result<T> {
-    const INTERVAL: Duration = Duration::from_millis(100);
-    let opened = File::open(directory).map_err(|error| Error::file("cannot open", directory, error))?;
-    std::thread::scope(|scope| {
-        let (_running, finished) = mpsc::channel::<()>();
-        scope.spawn(move || {
-            while finished.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                // The program gets its own write errors.
-                let _ = nix::unistd::syncfs(&opened);
-            }
-        });
-        work()
-    })
 }
 
 /// Gives a complete directory its name, once all of it is on disk.

@@ -15,6 +15,7 @@ use crate::cluster::configuration::Resource;
 use crate::error::{Error, Result};
 use crate::mysql::config;
 use crate::mysql::rebuild::proof;
+use crate::mysql::server::pacing;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
@@ -75,8 +76,9 @@ pub(crate) fn receive(
     drop(listener);
     let partial = root.join(BACKUPS).join(PARTIAL);
     files::private_directory(&partial)?;
-    pack::extract(stream, &partial).map_err(|error| Error::os(format!("receiving it from {from}"), error))?;
-    pack::check(&partial)?;
+    let pacer = pacing::for_files(&config);
+    pack::extract(stream, &partial, &pacer).map_err(|error| Error::os(format!("receiving it from {from}"), error))?;
+    pack::check(&partial, &pacer)?;
     publish(&partial, &name_of(backup.finished))
 }
 
@@ -87,12 +89,13 @@ pub(crate) fn send(resource: &Resource, root: &Path, to: &str, request: &MirrorR
     let mut stream = meeting::connect(&config.address_of(to), fingerprint, SILENCE)?;
     let proof = proof(&config, &request.fingerprint)?.finalize().into_bytes();
     let throttle = Throttle::new(NonZeroU64::new(config.rebuild_max_rate).unwrap_or(DEFAULT_MIB_PER_SECOND));
+    let pacer = pacing::for_files(&config);
     let write = || -> io::Result<()> {
         stream.write_all(&proof)?;
         let mut builder = tar::Builder::new(BufWriter::with_capacity(
             1 << 16,
             Throttled {
-                to: &mut stream,
+                to: pacer.writer(&mut stream),
                 throttle,
             },
         ));

@@ -26,5 +26,16 @@ pub(crate) use super::state::{
 
 use std::time::Duration;
 
+use super::config;
+use super::server::pacing::{self, Program};
+use crate::cluster::configuration::Resource;
+use crate::error::Result;
+use crate::sys::pacer::Pacer;
+
 /// The longest backup or restore.
 const COPY_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
+
+pub(crate) fn shipping_pacer(resource: &Resource) -> Result<Pacer> {
+    let (_, config) = config::of(resource, "", COPY_TIMEOUT)?;
+    Ok(pacing::for_program(&config, Program::Unknown))
+}

@@ -14,11 +14,14 @@ use crate::cluster::store::encode;
 use crate::error::{Error, Result};
 use crate::format;
 use crate::sys::files;
+use crate::sys::pacer::{Pacer, write_behind};
 
 const MANIFEST: &str = "manifest.json";
 const FILES: &str = "compressed";
-const BUFFER_BYTES: usize = 1 << 20;
-/// A file is synced after this many bytes, so that no long flush delays the live server's commits.
+const BUFFER_BYTES: usize = 1 << 18;
+/// A commit of the live server waits behind at most twice this much of a file.
+const WRITEBACK_BYTES: u64 = 1 << 19;
+/// For file systems that ignore a request for writeback, and for the disk's own cache.
 const SYNC_BYTES: u64 = 32 << 20;
 
 #[derive(Default, Serialize, Deserialize)]
@@ -76,7 +79,7 @@ impl Manifest {
 }
 
 /// Compresses a data directory into `backup`, and uses it up meanwhile. Only root may be able to change the parent of `data`.
-pub(super) fn pack(data: &Path, backup: &Path) -> Result<Manifest> {
+pub(super) fn pack(data: &Path, backup: &Path, pacer: &Pacer) -> Result<Manifest> {
     let (mut manifest, mut pending) = (Manifest::default(), vec![data.to_owned()]);
     while let Some(path) = pending.pop() {
         let failed = |error| Error::file("cannot back up", &path, error);
@@ -92,7 +95,9 @@ pub(super) fn pack(data: &Path, backup: &Path) -> Result<Manifest> {
         } else if metadata.is_file() {
             require_room(backup, 0)?;
             let target = compressed(backup, &relative);
-            manifest.files.push(compress(&path, &target, relative).map_err(failed)?);
+            manifest
+                .files
+                .push(compress(&path, &target, relative, pacer).map_err(failed)?);
             files::remove(&path)?;
         } else {
             return Err(failed(io::Error::other("it is not a regular file")));
@@ -102,7 +107,7 @@ pub(super) fn pack(data: &Path, backup: &Path) -> Result<Manifest> {
     Ok(manifest)
 }
 
-fn compress(source: &Path, target: &Path, path: PathBuf) -> io::Result<Entry> {
+fn compress(source: &Path, target: &Path, path: PathBuf, pacer: &Pacer) -> io::Result<Entry> {
     let mut source = OpenOptions::new()
         .read(true)
         .write(true)
@@ -113,6 +118,7 @@ fn compress(source: &Path, target: &Path, path: PathBuf) -> io::Result<Entry> {
     let (mut crc, mut bytes, mut buffer) = (Crc::new(), 0, vec![0; BUFFER_BYTES]);
     while let length @ 1.. = source.read(&mut buffer)? {
         crc.update(&buffer[..length]);
+        pacer.pass(length);
         encoder.write_all(&buffer[..length])?;
         bytes += length as u64;
         if bytes % SYNC_BYTES == 0 {
@@ -125,12 +131,12 @@ fn compress(source: &Path, target: &Path, path: PathBuf) -> io::Result<Entry> {
         path,
         bytes,
         crc32: crc.sum(),
-        compressed_bytes: encoder.finish()?.bytes,
+        compressed_bytes: encoder.finish()?.finish()?,
     })
 }
 
 /// Recreates the data directory. `progress` gets the number of bytes so far.
-pub(super) fn unpack(backup: &Path, data: &Path, progress: &dyn Fn(u64)) -> Result<()> {
+pub(super) fn unpack(backup: &Path, data: &Path, pacer: &Pacer, progress: &dyn Fn(u64)) -> Result<()> {
     let (manifest, mut done) = (Manifest::load(backup)?, 0);
     for directory in &manifest.directories {
         files::private_directory(&data.join(directory))?;
@@ -139,17 +145,18 @@ pub(super) fn unpack(backup: &Path, data: &Path, progress: &dyn Fn(u64)) -> Resu
         let path = data.join(&entry.path);
         let failed = |error| Error::file("cannot write", &path, error);
         let mut target = SyncedFile::create(&path).map_err(failed)?;
-        decompress(backup, entry, |bytes| {
+        decompress(backup, entry, pacer, |bytes| {
             done += bytes.len() as u64;
             progress(done);
             target.write_all(bytes).map_err(failed)
         })?;
+        target.finish().map_err(failed)?;
     }
     Ok(())
 }
 
 /// Writes the files of a backup that another node sends as a tar stream.
-pub(super) fn extract(stream: impl Read, backup: &Path) -> io::Result<()> {
+pub(super) fn extract(stream: impl Read, backup: &Path, pacer: &Pacer) -> io::Result<()> {
     for entry in tar::Archive::new(stream).entries()? {
         let mut entry = entry?;
         let name = entry.path()?.into_owned();
@@ -159,7 +166,9 @@ pub(super) fn extract(stream: impl Read, backup: &Path) -> io::Result<()> {
         if entry.header().entry_type().is_dir() {
             entry.unpack_in(backup)?;
         } else {
-            io::copy(&mut entry, &mut SyncedFile::create(&backup.join(name))?)?;
+            let mut target = SyncedFile::create(&backup.join(name))?;
+            io::copy(&mut entry, &mut pacer.writer(&mut target))?;
+            target.finish()?;
         }
     }
     Ok(())
@@ -171,12 +180,14 @@ fn stays_inside(name: &Path) -> bool {
 }
 
 /// Compares all files with the manifest.
-pub(super) fn check(backup: &Path) -> Result<()> {
+pub(super) fn check(backup: &Path, pacer: &Pacer) -> Result<()> {
     let files = Manifest::load(backup)?.files;
-    files.iter().try_for_each(|entry| decompress(backup, entry, |_| Ok(())))
+    files
+        .iter()
+        .try_for_each(|entry| decompress(backup, entry, pacer, |_| Ok(())))
 }
 
-fn decompress(backup: &Path, entry: &Entry, mut write: impl FnMut(&[u8]) -> Result<()>) -> Result<()> {
+fn decompress(backup: &Path, entry: &Entry, pacer: &Pacer, mut write: impl FnMut(&[u8]) -> Result<()>) -> Result<()> {
     let path = compressed(backup, &entry.path);
     let opened = files::open_regular(&path).and_then(zstd::Decoder::new);
     let mut decoder = opened.map_err(|error| Error::file("cannot read", &path, error))?;
@@ -184,6 +195,7 @@ fn decompress(backup: &Path, entry: &Entry, mut write: impl FnMut(&[u8]) -> Resu
     while let length @ 1.. = decoder.read(&mut buffer).map_err(|error| damaged(&path, error))? {
         crc.update(&buffer[..length]);
         bytes += length as u64;
+        pacer.pass(length);
         write(&buffer[..length])?;
     }
     if (bytes, crc.sum()) != (entry.bytes, entry.crc32) {
@@ -218,6 +230,12 @@ impl SyncedFile {
             bytes: 0,
         })
     }
+
+    /// Returns its size.
+    fn finish(self) -> io::Result<u64> {
+        write_behind(&self.file)?;
+        Ok(self.bytes)
+    }
 }
 
 impl Write for SyncedFile {
@@ -226,6 +244,8 @@ impl Write for SyncedFile {
         self.bytes += length as u64;
         if before / SYNC_BYTES < self.bytes / SYNC_BYTES {
             self.file.sync_data()?;
+        } else if before / WRITEBACK_BYTES < self.bytes / WRITEBACK_BYTES {
+            write_behind(&self.file)?;
         }
         Ok(length)
     }
@@ -250,8 +270,8 @@ mod tests {
         for (name, contents) in [("a", &b"one"[..]), ("b", b"two"), ("large", &large)] {
             fs::write(data.join(name), contents).unwrap();
         }
-        pack(&data, &backup).unwrap();
-        unpack(&backup, &restored, &|_| {}).unwrap();
+        pack(&data, &backup, &Pacer::off()).unwrap();
+        unpack(&backup, &restored, &Pacer::off(), &|_| {}).unwrap();
         assert!(restored.join("empty").is_dir() && fs::read(restored.join("large")).unwrap() == large);
 
         let [a, b] = ["a", "b"].map(|name| compressed(&backup, Path::new(name)));
@@ -262,7 +282,7 @@ mod tests {
                 Some(contents) => fs::write(&a, contents).unwrap(),
                 None => fs::remove_file(&a).unwrap(),
             }
-            assert!(matches!(check(&backup), Err(Error::BadCopy(text)) if text.contains("a.zst")));
+            assert!(matches!(check(&backup, &Pacer::off()), Err(Error::BadCopy(text)) if text.contains("a.zst")));
         }
     }
 }

@@ -17,11 +17,12 @@ use crate::mysql::rebuild::{self, local, position};
 use crate::mysql::server::connection::Connection;
 use crate::mysql::server::dialect::Family;
 use crate::mysql::server::temporary::{self, Server};
-use crate::mysql::server::{daemon, datadir};
+use crate::mysql::server::{daemon, datadir, pacing};
 use crate::mysql::state::Liveness;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::{self, Lock};
+use crate::sys::pacer::Pacer;
 use crate::sys::process::Process;
 use crate::sys::random;
 
@@ -111,10 +112,11 @@ impl Scratch {
                 backup.server
             )));
         }
-        self.copy_files(backup, tell)?;
+        let pacer = &pacing::for_files(&self.config);
+        self.copy_files(backup, pacer, tell)?;
         let mut backup = backup.clone();
         if backup.compressed_bytes.is_none() && installed.family == Family::MariaDb {
-            let recovered = position::recover(self.server(&backup, &[])?)?;
+            let recovered = position::recover(self.server(&backup, &[], pacer)?)?;
             backup.position = backup.position.followed_by(&recovered.applied);
         }
         Ok(backup)
@@ -157,7 +159,8 @@ impl Scratch {
 
     /// Starts the server for the administrator, after a replay.
     pub(crate) fn serve(&self, backup: &Backup) -> Result<()> {
-        self.server(backup, &self.overrides)?.start_detached(&self.login)?;
+        self.server(backup, &self.overrides, &Pacer::off())?
+            .start_detached(&self.login)?;
         let password = self.login.password.as_ref().map_or("", Secret::reveal);
         let socket = temporary::socket(&self.runtime);
         let text = format!(
@@ -180,7 +183,8 @@ impl Scratch {
     ) -> Result<T> {
         options.push(format!("--innodb-buffer-pool-size={}M", buffer_pool_mib(backup.bytes)));
         options.extend_from_slice(&self.overrides);
-        let server = self.server(backup, &options)?;
+        let pacer = pacing::for_files(&self.config);
+        let server = self.server(backup, &options, &pacer)?;
         server.with_new_account(&self.login, |connection| work(server, connection))
     }
 
@@ -252,14 +256,14 @@ impl Scratch {
         Ok(())
     }
 
-    fn copy_files(&self, backup: &Backup, tell: &dyn Fn(String)) -> Result<()> {
+    fn copy_files(&self, backup: &Backup, pacer: &Pacer, tell: &dyn Fn(String)) -> Result<()> {
         require_room(&self.directory, backup.bytes + backup.bytes / 10)?;
         let data = self.data.display().to_string();
         // No other user can put a link in root's way meanwhile.
         set_mode(&self.directory, 0o700)?;
         if backup.compressed_bytes.is_some() {
             let progress = |bytes| tell(format!("unpacking the backup: {}%", 100 * bytes / backup.bytes.max(1)));
-            pack::unpack(&backup.directory, &self.data, &progress)?;
+            pack::unpack(&backup.directory, &self.data, pacer, &progress)?;
         } else {
             tell("copying the backup".to_owned());
             let source = backup.directory.join("data");
@@ -271,7 +275,7 @@ impl Scratch {
                 )));
             }
             let copy = Command::new("cp").args(["--archive", "--reflink=auto", "--", &source, &data]);
-            copy.tied().output(Deadline::after(COPY_TIMEOUT))?;
+            copy.tied().paced(pacer).output(Deadline::after(COPY_TIMEOUT))?;
         }
         for note in datadir::BACKUP_NOTES {
             files::remove(&self.data.join(note))?;
@@ -282,7 +286,7 @@ impl Scratch {
         set_mode(&self.directory, PASSAGE)
     }
 
-    fn server<'a>(&'a self, backup: &'a Backup, overrides: &'a [String]) -> Result<Server<'a>> {
+    fn server<'a>(&'a self, backup: &'a Backup, overrides: &'a [String], pacer: &'a Pacer) -> Result<Server<'a>> {
         rebuild::raise_open_files_limit()?;
         directory::admit_server(&self.config, &self.directory)?;
         Ok(Server {
@@ -292,6 +296,7 @@ impl Scratch {
             options: &backup.options,
             overrides,
             runtime: &self.runtime,
+            pacer,
         })
     }
 }

@@ -13,7 +13,7 @@ use crate::error::{Error, Result};
 use crate::mysql::config::{self, Config};
 use crate::mysql::rebuild::{give, local, position};
 use crate::mysql::server::temporary::{self, Server};
-use crate::mysql::server::{connect, daemon};
+use crate::mysql::server::{connect, daemon, pacing};
 use crate::mysql::state;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files};
@@ -88,9 +88,7 @@ pub(crate) fn take(assignment: &Assignment, request: u64) -> Result<()> {
     );
     create_for(config, &work)?;
     let socket = &temporary::socket(&runtime);
-    directory::with_steady_writeback(&partial.work, || {
-        local::copy(config, &assignment.own_name, server.family, &work, socket)
-    })?;
+    local::copy(config, &assignment.own_name, server.family, &work, socket)?;
     // The commit times of the transactions in it are rounded down.
     let finished = clock::unix_seconds() + 1;
     let after = connect::local(config, QUERY_TIMEOUT)?.observe()?;
@@ -100,6 +98,7 @@ pub(crate) fn take(assignment: &Assignment, request: u64) -> Result<()> {
         ));
     }
     let options = local::current_options(config, server.family)?;
+    let pacer = &pacing::for_files(config);
     let copy = Server {
         config,
         family: server.family,
@@ -107,14 +106,15 @@ pub(crate) fn take(assignment: &Assignment, request: u64) -> Result<()> {
         options: &options,
         overrides: &[],
         runtime: &runtime,
+        pacer,
     };
     let position = position::of_copy(copy, connect::local_connection(config, CATCH_UP)?)?;
     let data = partial.work.join("data");
     std::fs::rename(partial.data(), &data).map_err(|error| Error::file("cannot create", &data, error))?;
     remove_tree(&work)?;
     files::private_directory(&partial.backup)?;
-    let manifest = pack::pack(&data, &partial.backup)?;
-    pack::check(&partial.backup)?;
+    let manifest = pack::pack(&data, &partial.backup, pacer)?;
+    pack::check(&partial.backup, pacer)?;
     let backup = Backup {
         directory: partial.backup,
         node: assignment.own_name.clone(),

@@ -13,10 +13,11 @@ use crate::mysql::config::configured::Configured;
 use crate::mysql::server::connect::remote_connection;
 use crate::mysql::server::connection::{Address, Connection};
 use crate::mysql::server::dialect::mysql::clone;
-use crate::mysql::server::{daemon, temporary};
+use crate::mysql::server::{daemon, pacing, temporary};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::free_space;
+use crate::sys::pacer::Pacer;
 
 /// How long that server may take to initialize or start. For a backup it has a low priority, and the machine may be saturated.
 const START_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -84,7 +85,8 @@ fn attempt(config: &Config, from: &str, needed: u64, tell: OnProgress<'_>) -> Re
     let mut fetch_with = |helper: &Path| {
         let (socket, target) = (&helper.join("socket"), &new_data(&config.datadir));
         let donor = &|limit| remote_connection(config, from, limit);
-        fetch(config, from, donor, &Places { helper, socket, target }, tell)
+        let pacer = pacing::for_clone_from(config, from);
+        fetch(config, from, donor, &Places { helper, socket, target }, &pacer, tell)
     };
     if free_space(&config.datadir)? >= needed + HELPER_BYTES {
         return fetch_with(&helper_data(&config.datadir));
@@ -112,6 +114,7 @@ pub(super) fn fetch(
     from: &str,
     donor: Connect<'_>,
     places: &Places<'_>,
+    pacer: &Pacer,
     tell: OnProgress<'_>,
 ) -> Result<()> {
     let Places { helper, socket, target } = *places;
@@ -124,6 +127,7 @@ pub(super) fn fetch(
             .args(settings.clone())
             .args(arguments.to_vec())
             .under(&account)
+            .paced(pacer)
     };
     server(&INITIALIZE.map(str::to_owned)).output(Deadline::after(START_TIMEOUT))?;
     let mut options = clone::helper_options(socket);

@@ -12,6 +12,7 @@ use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::mysql::config::Config;
 use crate::mysql::server::daemon;
+use crate::mysql::server::pacing::{self, Program};
 use crate::ocf::env::Context;
 use crate::ocf::log;
 use crate::sys::command::{self, Command};
@@ -62,7 +63,10 @@ pub(super) fn main(mut context: Context, node: &str) -> Result<()> {
     stream
         .write_all(&greeting)
         .map_err(|error| Error::os(format!("sending to {node}"), error))?;
-    let backup = backup(&config)?.args(["--stream=xbstream", "--target-dir=/tmp"]);
+    let pacer = pacing::for_program(&config, Program::MariadbBackup);
+    let backup = backup(&config)?
+        .paced(&pacer)
+        .args(["--stream=xbstream", "--target-dir=/tmp"]);
     if let Err(error) = backup.pipe_to(&mut stream, Deadline::after(COPY_TIMEOUT), SILENCE) {
         // Before the connection closes: the recipient looks for the reason then.
         let report = format!("{} {}", request.fingerprint, error.to_string().replace('\n', " "));

@@ -10,6 +10,7 @@ use crate::error::Result;
 use crate::mysql::config::Config;
 use crate::mysql::config::portable::Setting;
 use crate::mysql::server::dialect::Family;
+use crate::mysql::server::pacing::{self, Program};
 use crate::mysql::server::{connect, daemon, tables};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
@@ -20,11 +21,14 @@ pub(crate) fn copy(config: &Config, own_name: &str, family: Family, work: &Path,
     let target = work.join("data");
     match family {
         Family::MariaDb => {
+            let pacer = pacing::for_program(config, Program::MariadbBackup);
             let backup = give::backup(config)?.args([format!("--target-dir={}", target.display())]);
             backup
                 .tied()
+                .paced(&pacer)
                 .pipe_to(std::io::sink(), Deadline::after(COPY_TIMEOUT), COPY_TIMEOUT)?;
-            take::prepare(config, &target, None)?;
+            drop(pacer);
+            take::prepare(config, &target, None, &pacing::for_files(config))?;
             files::unlink_tablespaces(config, &target)
         }
         Family::MySql => {
@@ -39,7 +43,8 @@ pub(crate) fn copy(config: &Config, own_name: &str, family: Family, work: &Path,
             unthrottled.rebuild_max_rate = 0;
             // Without SUPER, a KILL would wait for an account statement that is part of the deadlock.
             let donor = &|limit| connect::local_connection(config, limit);
-            clone::fetch(&unthrottled, own_name, donor, &places, &mut |_| Ok(()))?;
+            let pacer = pacing::for_program(config, Program::Clone);
+            clone::fetch(&unthrottled, own_name, donor, &places, &pacer, &mut |_| Ok(()))?;
             clone::copy_keyring_configuration(config, &target)
         }
     }

@@ -20,6 +20,7 @@ use crate::mysql::server::{connect, daemon, datadir};
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
+use crate::sys::pacer::Pacer;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The server writes next to nothing, and disk space may be short.
@@ -70,6 +71,8 @@ pub(super) fn correct_note(config: &Config, from: &str) -> Result<()> {
         options: &local::configured_options(config)?,
         overrides: &[],
         runtime,
+        // This node's own server is stopped.
+        pacer: &Pacer::off(),
     };
     of_copy(copy, connect::remote_connection(config, from, SILENCE)?).map(drop)
 }

@@ -20,6 +20,7 @@ use crate::ocf::env::Context;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::meeting::{Accepted, Listener, PORT};
+use crate::sys::pacer::Pacer;
 use crate::sys::throttle::Throttle;
 use crate::sys::tree;
 
@@ -102,6 +103,7 @@ pub(super) fn take(
         config,
         &target,
         daemon::options(config)?.value("innodb_buffer_pool_size"),
+        &Pacer::off(),
     )?;
     if !was_primary || !has_no_source(config, from) {
         position::correct_note(config, from)?;
@@ -123,11 +125,11 @@ fn has_no_source(config: &Config, donor: &str) -> bool {
 }
 
 /// Applies the redo log, so that a server can start on the copy.
-pub(super) fn prepare(config: &Config, copy: &Path, memory: Option<&str>) -> Result<()> {
+pub(super) fn prepare(config: &Config, copy: &Path, memory: Option<&str>, pacer: &Pacer) -> Result<()> {
     let prepare =
         Command::new("mariadb-backup").args(["--prepare".to_owned(), format!("--target-dir={}", copy.display())]);
     let prepare = prepare.args(memory.map(|size| format!("--use-memory={size}")));
-    let prepare = prepare.under(&daemon::account(config)?).tied();
+    let prepare = prepare.under(&daemon::account(config)?).tied().paced(pacer);
     prepare.pipe_to(std::io::sink(), Deadline::after(COPY_TIMEOUT), COPY_TIMEOUT)
 }
 

@@ -17,6 +17,7 @@ pub(crate) mod long_transaction;
 pub(super) mod observe;
 pub(super) mod outdated;
 pub(super) mod owner;
+pub(super) mod pacing;
 pub(super) mod pages;
 mod plugins;
 pub(super) mod prober;

@@ -14,6 +14,7 @@ use crate::mysql::state::Liveness;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
+use crate::sys::pacer::Pacer;
 use crate::sys::stream::Running;
 
 /// A statement may read a whole table.
@@ -61,6 +62,8 @@ pub(crate) struct Server<'a> {
     pub(crate) overrides: &'a [String],
     /// A private directory of the server's user, with a path that is short enough for a socket.
     pub(crate) runtime: &'a Path,
+    /// Paces the server, unless it is detached.
+    pub(crate) pacer: &'a Pacer,
 }
 
 impl Server<'_> {
@@ -110,7 +113,7 @@ impl Server<'_> {
         let command = Command::new(binary).args(self.arguments()?).args([option]);
         // Generating a certificate takes seconds, and only the command-line client insists on one.
         let command = command.args((self.family == Family::MariaDb).then_some("--skip-ssl"));
-        let command = command.under(&daemon::account(self.config)?);
+        let command = command.under(&daemon::account(self.config)?).paced(self.pacer);
         let (running, mut connection) = launch(command, || self.connect(login))?.ok_or_else(|| self.failure())?;
         // The session may be idle for as long as a replay takes.
         connection.run("SET wait_timeout = 2000000")?;

@@ -308,12 +308,12 @@ impl Service {
                 command,
                 until,
             };
-            let resource = context.resource.id.clone();
+            let resource = context.resource.clone();
             let node = context.own_name.clone();
             self.shipping.start(move |shared| {
-                let _work = work::begin(&resource, &node, WorkKind::Shipping);
-                task::ship(&shipped.command, &root, shared)?;
-                keys::SHIPPED.save(&resource, &shipped)
+                let _work = work::begin(&resource.id, &node, WorkKind::Shipping);
+                task::ship(&resource, &shipped.command, &root, shared)?;
+                keys::SHIPPED.save(&resource.id, &shipped)
             });
         }
     }

@@ -11,7 +11,7 @@ use crate::mysql::backup::archiver::Assignment;
 use crate::mysql::backup::progress::Progress;
 use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::take::Partial;
-use crate::mysql::backup::{BackupEntry, MirrorRequest, archive, mirror};
+use crate::mysql::backup::{BackupEntry, MirrorRequest, archive, mirror, shipping_pacer};
 use crate::mysql::records::work::{self, WorkGuard, WorkKind};
 use crate::operations::backup::verify;
 use crate::output;
@@ -158,7 +158,8 @@ pub(super) fn send(assignment: &Assignment, to: &str, request: &MirrorRequest) -
     mirror::send(&assignment.resource, &assignment.root, to, request)
 }
 
-pub(super) fn ship(command: &str, root: &Path, shared: &Shared) -> Result<()> {
+pub(super) fn ship(resource: &Resource, command: &str, root: &Path, shared: &Shared) -> Result<()> {
+    let pacer = shipping_pacer(resource)?;
     let (_lock, deadline) = (archive::suspend_retention()?, Some(Deadline::after(TIMEOUT)));
     // As an argument, the text would show in the process list.
     let shell = Command::new("/bin/sh")
@@ -169,6 +170,7 @@ pub(super) fn ship(command: &str, root: &Path, shared: &Shared) -> Result<()> {
         .variable("HOME", "/root")
         .variable("PATH", &format!("/usr/local/sbin:/usr/local/bin:{SAFE_PATH}"));
     shell
+        .paced(&pacer)
         .supervise(POLL_INTERVAL, || shared.go_on(deadline))
         .map_err(without_command)
 }

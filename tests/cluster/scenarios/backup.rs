@@ -2,14 +2,16 @@
 
 use lab::Fault::Kill;
 use lab::family::{Family, both};
+use lab::slow::Slowness;
 
 use super::healing::{CRASH_AND_REJOIN, LAST_REPAIR};
+use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
 use super::{
     DEBIAN_12, EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, dual_primary, release,
     test,
 };
 use crate::script::Expect::{CaughtUp, NewPrimary, PrimaryOn, Prints, Whole};
-use crate::script::Step::{self, Baton, CleanUp, Expect, Hit, Pause, Resume, Shell, Write};
+use crate::script::Step::{self, Baton, CleanUp, Expect, Fast, FullLoad, Hit, Pause, Resume, Shell, Slow, Write};
 use crate::script::Who::{Primary, Replica, Successor};
 
 macro_rules! step {
@@ -19,6 +21,7 @@ macro_rules! step {
 }
 
 const SET_UP: Step = Baton(Primary, "backup setup /srv/backups/baton");
+const CAPPED_DISK: Slowness = Slowness::DiskRate(25);
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -115,6 +118,29 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             step!(Successor, "drop_and_restore"),
             Resume,
             step!(Successor, "stop_backups"),
+        ],
+    },
+    Scenario {
+        name: "own-work-on-capped-disk",
+        story: "the primary's disk is capped at 25 MiB/s; status shows a backup, its copy, a restore and a rebuild, and nothing moves",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CleanUp,
+            step!(Primary, "load_random_rows 150"),
+            Expect(CaughtUp(Replica)),
+            NOTE_INCIDENTS,
+            FullLoad,
+            Slow(Primary, CAPPED_DISK),
+            step!(Primary, "watch_backup_and_copy {replica}"),
+            step!(Primary, "watch_restore {replica}"),
+            step!(Primary, "watch_rebuild {replica}"),
+            Expect(PrimaryOn(Primary)),
+            NO_NEW_INCIDENT,
+            CleanUp,
+            Fast(Primary, CAPPED_DISK),
+            step!(Primary, "stop_backups"),
+            step!(Primary, "drop_random_rows"),
         ],
     },
     Scenario {

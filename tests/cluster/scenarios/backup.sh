@@ -208,3 +208,69 @@ stop_backups() {
         ssh "$node" 'if mountpoint -q /mnt/small; then umount /mnt/small; fi; rm -rf /mnt/small /srv/backups/baton'
     done
 }
+
+# MEGABYTES of rows that do not compress, in bulk.large.
+load_random_rows() {
+    sql 'CREATE DATABASE bulk; CREATE TABLE bulk.small (id INT PRIMARY KEY); INSERT INTO bulk.small VALUES (1);
+        CREATE TABLE bulk.digits (d INT PRIMARY KEY); INSERT INTO bulk.digits VALUES (0),(1),(2),(3),(4),(5),(6),(7),(8),(9);
+        CREATE TABLE bulk.large (id INT AUTO_INCREMENT PRIMARY KEY, contents BLOB)'
+    yes 'INSERT INTO large (contents) SELECT RANDOM_BYTES(1000) FROM digits a, digits b, digits c;' | head -"$1" | "$client" bulk
+}
+
+# NODE KIND...: waits until this node's status shows all these kinds of work there, one after the other.
+await_work() {
+    node=$1
+    shift
+    for kind; do
+        eventually "baton status --json | tr -d ' \n' | grep -qF '{\"node\":\"$node\",\"kind\":\"$kind\"'"
+    done
+}
+
+await_no_work() {
+    eventually "baton status --json | tr -d ' \n' | grep -qF '\"work\":[]'"
+}
+
+# On the primary; REPLICA. The shipping command waits for a file.
+watch_backup_and_copy() {
+    baton backup setup $directory --verify-hours 0 --ship 'until test -e /run/shipped; do sleep 0.2; done' &
+    setup=$!
+    await_work "$1" backup
+    await_work "$(crm_node --name)" receive-backup
+    wait $setup
+    await_work "$1" shipping
+    baton status | grep "^Running on $1 since .*: the shipping command.$"
+    for node in $(crm_node --partition); do
+        ssh "$node" touch /run/shipped
+    done
+    await_no_work
+}
+
+# On the primary; REPLICA, from which the restore is watched.
+watch_restore() {
+    baton restore --until latest --table bulk.small --yes &
+    restore=$!
+    eventually "ssh $1 baton status | grep -q ': a restore into the primary.$'"
+    kill -KILL $restore
+    eventually "ssh $1 baton status --json | tr -d ' \n' | grep -qF '\"work\":[]'"
+    baton restore --until latest --table bulk.small --yes
+    await_no_work
+}
+
+# On the primary; REPLICA.
+watch_rebuild() {
+    baton rebuild "$1" --yes --max-rate 20 &
+    rebuild=$!
+    await_work "$1" rebuild
+    await_work "$(crm_node --name)" donor
+    wait $rebuild
+    await_no_work
+}
+
+drop_random_rows() {
+    for schema in $(sql "SHOW DATABASES LIKE 'bulk%'"); do
+        sql "DROP DATABASE $schema"
+    done
+    for node in $(crm_node --partition); do
+        ssh "$node" rm -f /run/shipped
+    done
+}

@@ -136,6 +136,7 @@ fn load(server: Server<'_>, mut events: Events, primary: &mut Connection, progre
             let bytes = 3 * event.bytes().len() as u64;
             require_room(&server.config.datadir, bytes)?;
             require_room(logs.parent().unwrap_or(&logs), bytes)?;
+            server.pacer.pass(bytes as usize);
             require_writable(primary)?;
             event.end_statement();
             primary.run("BEGIN")?;

@@ -124,6 +124,7 @@ impl<'a> Applier<'a> {
         let write = Command::new("dd").args(["bs=64K", &format!("of={}", closed.display())]);
         write
             .under(&daemon::account(self.server.config)?)
+            .paced(self.server.pacer)
             .feed_with(|to| batch.write(to, ignored), Deadline::after(COPY_TIMEOUT))?;
         let name = Path::new(closed.file_name().unwrap_or_default()).display().to_string();
         self.connection

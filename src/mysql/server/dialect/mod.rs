@@ -10,6 +10,7 @@ pub(crate) mod logs;
 pub(crate) mod mariadb;
 pub(crate) mod mysql;
 pub(crate) mod own_tables;
+pub(crate) mod pacing;
 pub(crate) mod probe;
 pub(crate) mod rescue;
 pub(crate) mod saved_source;
