@@ -104,6 +104,12 @@ impl Drop for Pacer {
     }
 }
 
+/// Pauses after a stall that the caller has timed itself, because no probe on this node can see it.
+pub(crate) fn pause_after(stall: Duration, bytes: u64) {
+    let pause = schedule::pause_after(stall, bytes);
+    Deadline::after(pause).pause(pause);
+}
+
 struct PacedWriter<'a, W> {
     to: W,
     pacer: &'a Pacer,

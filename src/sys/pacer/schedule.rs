@@ -35,6 +35,18 @@ struct Pause {
     stalled: Duration,
 }
 
+/// The pause after work on these bytes that has itself waited this long for a disk.
+pub(super) fn pause_after(stall: Duration, bytes: u64) -> Duration {
+    if stall < STALL {
+        return Duration::ZERO;
+    }
+    (PAUSE_PER_STALL * stall).min(budget_for(bytes)).min(MAX_PAUSE)
+}
+
+fn budget_for(bytes: u64) -> Duration {
+    Duration::from_secs_f64(bytes as f64 / MIN_BYTES_PER_SECOND)
+}
+
 impl Schedule {
     pub(super) fn is_paused(&self) -> bool {
         self.pause.is_some()
@@ -45,8 +57,7 @@ impl Schedule {
     }
 
     pub(super) fn step(&mut self, tick: Tick) {
-        let earned = Duration::from_secs_f64(tick.bytes as f64 / MIN_BYTES_PER_SECOND);
-        self.budget = MAX_PAUSE.min(self.budget + earned);
+        self.budget = MAX_PAUSE.min(self.budget + budget_for(tick.bytes));
         let Some(pause) = &mut self.pause else {
             if tick.is_stalled && self.budget >= QUIET {
                 self.pause = Some(Pause {

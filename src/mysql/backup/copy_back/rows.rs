@@ -2,6 +2,8 @@
 //!
 //! The scratch server copies the table under its staged name, and the primary gets the events of that in `BINLOG` statements.
 
+use std::time::Instant;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
@@ -15,7 +17,7 @@ use crate::mysql::server::dialect::Family;
 use crate::mysql::server::dialect::logs::Place;
 use crate::mysql::server::dialect::table::identifier;
 use crate::mysql::server::temporary::Server;
-use crate::sys::clock;
+use crate::sys::{clock, pacer};
 
 /// Generated columns and CHECK constraints may depend on the time zone.
 const SERVER_TIME_ZONE: &str = "SET time_zone = DEFAULT";
@@ -139,9 +141,14 @@ fn load(server: Server<'_>, mut events: Events, primary: &mut Connection, progre
             server.pacer.pass(bytes as usize);
             require_writable(primary)?;
             event.end_statement();
+            let began = Instant::now();
             primary.run("BEGIN")?;
             primary.run(statement(&[&table_maps, event.bytes()].concat()))?;
+            let executing = began.elapsed();
             primary.run("COMMIT")?;
+            let committing = began.elapsed() - executing;
+            // A commit also waits for a replica's disk. A busy CPU delays both steps alike.
+            pacer::pause_after(committing.saturating_sub(executing), bytes);
             progress(&format!("{} MB loaded", events.offset / 1_000_000));
         }
     }
