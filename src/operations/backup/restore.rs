@@ -76,7 +76,7 @@ pub(crate) fn run(context: Result<ClusterContext>, options: &Options) -> Result<
     let scratch = location.scratch(destination.scratch_name())?;
     let mut node = destination.other_node(location)?;
     if options.continues && !scratch.exists() && matches!(destination, Destination::Scratch) {
-        node = node_with_scratch(location)?;
+        node = source::node_with_scratch(location)?;
     }
     if let Some(node) = node {
         return location.continue_on(&node, options.arguments(until.as_ref()));
@@ -365,13 +365,6 @@ fn print_replayed(replayed: &Replayed) {
     }
 }
 
-fn node_with_scratch(location: &Location<'_>) -> Result<Option<String>> {
-    let mut others = location.others()?.into_iter();
-    Ok(others
-        .find(|(_, report)| report.has_scratch && location.is_default())
-        .map(|(node, _)| node))
-}
-
 fn remove(location: &Location<'_>, options: &Options) -> Result<Health> {
     let mut was_found = false;
     for name in destination::SCRATCH_NAMES {
@@ -395,7 +388,7 @@ fn remove(location: &Location<'_>, options: &Options) -> Result<Health> {
     if was_found {
         return Ok(Health::Fine);
     }
-    if let Some(node) = node_with_scratch(location)? {
+    if let Some(node) = source::node_with_scratch(location)? {
         return location.continue_on(&node, options.arguments(None));
     }
     output::say("No scratch server was found. Run this on the node of the restore, with its --into.");

@@ -49,6 +49,13 @@ pub(super) fn better_node(location: &Location<'_>, own: Option<Period<'_>>, unti
     Ok(best.map(|(node, _)| node))
 }
 
+pub(super) fn node_with_scratch(location: &Location<'_>) -> Result<Option<String>> {
+    let mut others = location.others()?.into_iter();
+    Ok(others
+        .find(|(_, report)| report.has_scratch && location.is_default())
+        .map(|(node, _)| node))
+}
+
 /// Whether no archived transaction comes after this period.
 fn is_current(archives: &[Archive], period: &Period<'_>) -> bool {
     let mut chains = archives
