@@ -10,7 +10,7 @@ use crate::context::ClusterContext;
 use crate::health::failover::{banned_dependents, candidates};
 use crate::health::model::Candidate;
 use crate::keys;
-use crate::mysql::admin::overview::{Access, Member, Overview, Speed};
+use crate::mysql::admin::overview::{Access, Member, NodeReport, Overview, Speed};
 use crate::mysql::records::{comparisons, history};
 use crate::mysql::state::WorkKind;
 
@@ -65,7 +65,8 @@ pub(crate) struct NodeFacts {
     pub(crate) is_fast: bool,
     /// Other processes use the CPU that its server lacks.
     pub(crate) has_busy_neighbours: bool,
-    pub(crate) has_failed_hook: bool,
+    /// Anything else that is wrong there, although it could be promoted.
+    pub(crate) problem: Option<String>,
 }
 
 impl Facts {
@@ -161,12 +162,27 @@ impl NodeFacts {
             .map(|damage| format!("{} there (baton rebuild {})", damage.subject(), member.node));
         self.version = member.version().map(str::to_owned);
         self.lag_seconds = member.lag().unwrap_or_default().as_secs();
-        self.has_failed_hook = !member.notices.failed_hooks.is_empty();
+        self.problem = problem(member);
         if let Some(latency) = &member.latency {
             self.is_fast = latency.speed == Speed::Normal;
             self.has_busy_neighbours = latency.has_busy_neighbours;
         }
     }
+}
+
+fn problem(member: &Member) -> Option<String> {
+    let text = if let Some(condition) = &member.condition {
+        condition.reason.as_str()
+    } else if !member.notices.failed_hooks.is_empty() {
+        "one of its hooks has failed"
+    } else if member.notices.is_short_of_space {
+        "its disk is nearly full"
+    } else if member.report.as_ref().is_some_and(NodeReport::keeps_aborting) {
+        "its server keeps crashing"
+    } else {
+        return None;
+    };
+    Some(text.to_owned())
 }
 
 fn ban(context: &ClusterContext, node: &str) -> Option<String> {

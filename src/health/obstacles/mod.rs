@@ -76,7 +76,6 @@ pub(crate) enum Obstacle {
     NotSemiSync,
     NotFast,
     Lags(u64),
-    FailedHook,
     BannedResource(String),
 }
 
@@ -186,7 +185,7 @@ impl Search<'_> {
         self.add_if(!to.has_every_commit, Obstacle::NotSemiSync);
         self.add_if(!to.is_fast, Obstacle::NotFast);
         self.add_if(to.lag_seconds > MAX_HANDOVER_LAG, Obstacle::Lags(to.lag_seconds));
-        self.add_if(to.has_failed_hook, Obstacle::FailedHook);
+        self.found.extend(to.problem.clone().map(Obstacle::Refused));
         self.found
             .extend(to.banned_resource.clone().map(Obstacle::BannedResource));
     }
@@ -284,11 +283,14 @@ impl fmt::Display for Obstacle {
             Obstacle::Maintenance(node) => {
                 format!("{node} is in maintenance mode, so Pacemaker does not manage it: see `baton maintenance`")
             }
+            Obstacle::Work(WorkKind::Rebuild, node) => {
+ format!("{node} is being rebuilt: wait until that has finished, or run `baton rebuild {node} --cancel`")
+}
             Obstacle::Work(kind, node) => format!("On {node}, {kind} is running: wait until it has finished"),
             Obstacle::UnreadableReports => "The agents' reports cannot be read".to_owned(),
             Obstacle::NoWritablePrimary => "There is no writable primary: see `baton explain`".to_owned(),
             Obstacle::HandedOver(node) => format!(
-                "{node} was slow too, and has handed over less than a day ago. The load is probably too high for any node"
+                "{node} was slow too, less than a day ago, and there is only one handover. The load is probably too high for any node"
             ),
             Obstacle::LoadMovesAlong(resource) => format!(
                 "Other programs use its CPU, and {resource} would move with the primary. The load is probably too high for any node"
@@ -310,7 +312,6 @@ impl fmt::Display for Obstacle {
             Obstacle::NotSemiSync => "it is not known to have every commit".to_owned(),
             Obstacle::NotFast => "it is not known to be faster".to_owned(),
             Obstacle::Lags(seconds) => format!("it is {seconds} s behind"),
-            Obstacle::FailedHook => "one of its hooks has failed".to_owned(),
             Obstacle::BannedResource(resource) => format!("{resource} runs with the primary, and cannot run there"),
         })
     }

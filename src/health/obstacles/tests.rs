@@ -64,7 +64,7 @@ fn a_doubt_blocks_a_handover_and_no_administrator() {
         |facts| facts.nodes[1].has_every_commit = false,
         |facts| facts.nodes[1].is_fast = false,
         |facts| facts.nodes[1].lag_seconds = 60,
-        |facts| facts.nodes[1].has_failed_hook = true,
+        |facts| facts.nodes[1].problem = Some("errant transactions".to_owned()),
         |facts| facts.nodes[1].banned_resource = Some("web".to_owned()),
         |facts| {
             facts.companion = Some("web".to_owned());

@@ -218,11 +218,7 @@ pub(crate) fn start_handover_if_needed(resource: &Resource<'_>) -> Result<()> {
     }
     let last_error = resource.mark(keys::HANDOVER_ERROR);
     if resource.mark(keys::PRIMARY_CHECKED).is_due(PRIMARY_CHECK_INTERVAL)? {
-        if resource
-            .attributes(keys::LATENCY)?
-            .values()
-            .any(|node| node.needs_handover)
-        {
+        if primary_needs_handover(resource)? {
             let arguments = ["replace-slow-primary", "--resource", &resource.context.instance];
             command::respawn("baton", &arguments.map(str::to_owned), files::null()?.into())?;
         } else {
@@ -230,4 +226,12 @@ pub(crate) fn start_handover_if_needed(resource: &Resource<'_>) -> Result<()> {
         }
     }
     last_error.get()?.map_or(Ok(()), |text| Err(Error::State(text)))
+}
+
+/// A node whose server has stopped keeps its last verdict, so only that of this replica's own primary counts.
+fn primary_needs_handover(resource: &Resource<'_>) -> Result<bool> {
+    let primary = resource.store.record()?.followed.map(|epoch| epoch.primary);
+    let mut latencies = resource.attributes(keys::LATENCY)?;
+    latencies.retain(|node, _| primary.as_ref().is_none_or(|primary| primary == node));
+    Ok(latencies.values().any(|latency| latency.needs_handover))
 }

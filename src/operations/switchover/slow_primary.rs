@@ -79,6 +79,9 @@ fn take_over_if_possible(resource: &str) -> Result<()> {
     if await_beginning(&mut context, &node, score, &mut watch)? {
         return Ok(());
     }
+    let cluster = Cluster::outside_action(context.tools.with(Deadline::after(COMMAND_TIMEOUT)), resource, &node);
+    cluster.delete_private(&keys::SLOW_EPOCH.name(resource))?;
+    cluster.delete_property(&keys::HANDOVER.name(resource))?;
     Err(Error::State(
         "Pacemaker did not move the primary: a constraint may hold it in place. See crm_mon".to_owned(),
     ))
