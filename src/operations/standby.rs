@@ -297,6 +297,17 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, consent:
     if !options_are_valid(context, &nodes) {
         return Ok(Health::Degraded);
     }
+    if restart_in_turn(context, nodes)? == Health::Critical {
+        return Ok(Health::Critical);
+    }
+    Ok(match paused.is_empty() {
+        true => Health::Fine,
+        false => Health::Degraded,
+    })
+}
+
+/// Stops at the first server that does not return to service.
+fn restart_in_turn(context: &mut ClusterContext, nodes: Vec<String>) -> Result<Health> {
     for node in nodes {
         context.wait_until("Pacemaker", START, |_| Ok(Some(())))?;
         if context.is_paused(&node) {
@@ -320,10 +331,7 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, consent:
             return Ok(Health::Critical);
         }
     }
-    Ok(match paused.is_empty() {
-        true => Health::Fine,
-        false => Health::Degraded,
-    })
+    Ok(Health::Fine)
 }
 
 /// A server that rejects its options would not come back, so all are checked before the first one is stopped.

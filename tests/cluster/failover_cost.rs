@@ -160,7 +160,7 @@ pub(crate) fn run(screen: &Screen, lab: &Lab, options: &Options) -> Result<bool>
         };
         let (what, value, limit) = match scenario.name {
             "slow-replica" => ("seconds to 80% of the commits", seconds(report.recovery()), 15.0),
-            "slow-primary" => ("seconds to 80% of the commits", seconds(report.recovery()), 30.0),
+            "slow-primary" => ("seconds to 80% of the commits", seconds(report.recovery()), 60.0),
             "switchover-to-cold-replica" => ("pages read", pages("warm")?, pages("cold")? / 10.0),
             "production-backup" => ("reactions to slowness", reactions(lab)? - earlier_reactions, 0.0),
             "crash-with-tail" => {

@@ -275,25 +275,29 @@ impl Obstacle {
 /// "It" is the node that would be promoted.
 impl fmt::Display for Obstacle {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&match self {
+        let text = match self {
             Obstacle::NoQuorum => "This node has no quorum: see `baton status`".to_owned(),
             Obstacle::Unclean(node) => {
-                format!("{node} is lost and not fenced yet, so Pacemaker starts and promotes nothing: see `baton status`")
+                format!(
+                    "{node} is lost and not fenced yet, so Pacemaker starts and promotes nothing: see `baton status`"
+                )
             }
             Obstacle::Maintenance(node) => {
                 format!("{node} is in maintenance mode, so Pacemaker does not manage it: see `baton maintenance`")
             }
             Obstacle::Work(WorkKind::Rebuild, node) => {
- format!("{node} is being rebuilt: wait until that has finished, or run `baton rebuild {node} --cancel`")
-}
+                format!("{node} is being rebuilt: wait until that has finished, or run `baton rebuild {node} --cancel`")
+            }
             Obstacle::Work(kind, node) => format!("On {node}, {kind} is running: wait until it has finished"),
             Obstacle::UnreadableReports => "The agents' reports cannot be read".to_owned(),
             Obstacle::NoWritablePrimary => "There is no writable primary: see `baton explain`".to_owned(),
             Obstacle::HandedOver(node) => format!(
-                "{node} was slow too, less than a day ago, and there is only one handover. The load is probably too high for any node"
+                "{node} was slow too, less than a day ago, and there is only one handover. \
+                 The load is probably too high for any node"
             ),
             Obstacle::LoadMovesAlong(resource) => format!(
-                "Other programs use its CPU, and {resource} would move with the primary. The load is probably too high for any node"
+                "Other programs use its CPU, and {resource} would move with the primary. \
+                 The load is probably too high for any node"
             ),
             Obstacle::IsPrimary(node) => format!("{node} is primary: run `baton switchover` first"),
             Obstacle::OnlyWritable(node) => format!("{node} is the only writable node: see baton status"),
@@ -305,14 +309,15 @@ impl fmt::Display for Obstacle {
             Obstacle::Banned(text) | Obstacle::Damaged(text) | Obstacle::Refused(text) => text.clone(),
             Obstacle::LoginFails(error) => format!("the other nodes cannot log in there to replicate ({error})"),
             Obstacle::OlderFollower { follower, older, newer } => format!(
-                "it runs version {newer}, and {follower} would have to replicate from it with the older {older}; upgrade the \
-                 replicas first and the primary last, each after `baton standby NODE`"
+                "it runs version {newer}, and {follower} would have to replicate from it with the older {older}; \
+                 upgrade the replicas first and the primary last, each after `baton standby NODE`"
             ),
             Obstacle::MayDiffer => "its rows may differ from the primary's (baton verify)".to_owned(),
             Obstacle::NotSemiSync => "it is not known to have every commit".to_owned(),
             Obstacle::NotFast => "it is not known to be faster".to_owned(),
             Obstacle::Lags(seconds) => format!("it is {seconds} s behind"),
             Obstacle::BannedResource(resource) => format!("{resource} runs with the primary, and cannot run there"),
-        })
+        };
+        formatter.write_str(&text)
     }
 }

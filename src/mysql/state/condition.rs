@@ -49,20 +49,6 @@ pub(crate) enum FailedAction {
     Promote,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn conditions_of_older_and_newer_releases_are_read() {
-        for kind in ["", r#","kind":"not-invented-yet""#] {
-            let json = format!(r#"{{"reason":"x","quarantined":false,"cure":null{kind}}}"#);
-            let condition: Condition = serde_json::from_str(&json).unwrap();
-            assert_eq!(condition.code, Code::Other);
-        }
-    }
-}
-
 impl Condition {
     /// Puts unreadable state in front of whatever else is wrong on a node.
     pub(crate) fn of_unreadable_state(problem: &str, other: Option<&Condition>) -> Condition {
@@ -74,6 +60,20 @@ impl Condition {
             quarantined: other.is_some_and(|other| other.quarantined),
             cure: Some(Cure::Repair),
             code: Code::UnreadableState,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn conditions_of_older_and_newer_releases_are_read() {
+        for kind in ["", r#","kind":"not-invented-yet""#] {
+            let json = format!(r#"{{"reason":"x","quarantined":false,"cure":null{kind}}}"#);
+            let condition: Condition = serde_json::from_str(&json).unwrap();
+            assert_eq!(condition.code, Code::Other);
         }
     }
 }
