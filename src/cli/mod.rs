@@ -24,7 +24,8 @@ use crate::health::Health;
 use crate::operations::outcome::{self};
 use crate::operations::repair::{self, conflict};
 use crate::operations::{
-    backup, config, handover, loss, maintenance_mode, promotion, rebuild, standby, start_stop, switchover, tune, verify,
+    backup, config, handover, loss, maintenance_mode, promotion, rebuild, restart, standby, start_stop, switchover,
+    tune, verify,
 };
 use crate::output;
 use crate::redact;
@@ -147,7 +148,7 @@ fn run(arguments: &Arguments) -> Result<Health> {
         Command::Promotion(options) => promotion::run(&mut context()?, options),
         Command::Standby { node, consent } => standby::pause(&mut context()?, node, *consent),
         Command::Unstandby { node, .. } => standby::resume(&mut context()?, node),
-        Command::Restart { node, consent } => standby::restart(&mut context()?, node.as_deref(), *consent),
+        Command::Restart { node, consent } => restart::restart(&mut context()?, node.as_deref(), *consent),
         Command::Stop(consent) => start_stop::stop(&mut context()?, *consent),
         Command::Start(consent) => start_stop::start(&mut context()?, *consent),
         Command::Maintenance(options) => maintenance_mode::run(&mut context()?, options),

@@ -13,6 +13,7 @@ pub(crate) mod promotion;
 pub(crate) mod rebuild;
 mod recheck;
 pub(crate) mod repair;
+pub(crate) mod restart;
 pub(crate) mod standby;
 pub(crate) mod start_stop;
 pub(crate) mod switchover;

@@ -1,5 +1,4 @@
-//! `baton standby NODE`, `baton unstandby NODE`: for upgrades and reboots; `baton restart`: the same for one node after
-//! the other.
+//! `baton standby NODE`, `baton unstandby NODE`: for upgrades and reboots.
 
 use std::time::{Duration, Instant};
 
@@ -17,13 +16,12 @@ use crate::health::model::Problem;
 use crate::health::obstacles::{Action, OldPrimary};
 use crate::health::summary::summarize;
 use crate::mysql::LONGEST_PAUSE;
-use crate::mysql::admin::options;
 use crate::mysql::admin::overview::Condition;
 use crate::output::{self};
 
 /// How long a server may take to stop, and to start and follow again: as in the examples.
 const STOP: Duration = Duration::from_secs(120);
-const START: Duration = Duration::from_secs(300);
+pub(super) const START: Duration = Duration::from_secs(300);
 /// How long a peer may take to catch up.
 const CATCH_UP: Duration = Duration::from_secs(3600);
 
@@ -74,7 +72,7 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, consent: Consent) 
 }
 
 /// Says what stands in the way of stopping this node's server, or of the switchover that must come first.
-fn is_refused(context: &ClusterContext, node: &str) -> Result<bool> {
+pub(super) fn is_refused(context: &ClusterContext, node: &str) -> Result<bool> {
     context.require_service(node)?;
     if context.refuses(Action::StopServer(node))? {
         return Ok(true);
@@ -246,118 +244,6 @@ pub(super) fn await_service(context: &mut ClusterContext, node: &str) -> Result<
         Err(Error::Timeout { .. }) if lag.is_some() && !is_dual => Ok(lag),
         outcome => outcome,
     }
-}
-
-/// Restarts the servers: replicas first, then the primary, after a switchover.
-pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, consent: Consent) -> Result<Health> {
-    if let Some(node) = node {
-        context.require(node)?;
-    }
-    context.settle()?;
-    context.status()?;
-    let mut nodes = context.nodes();
-    nodes.retain(|other| node.is_none_or(|node| node == other));
-    let paused: Vec<String> = nodes.iter().filter(|node| context.is_paused(node)).cloned().collect();
-    for node in &paused {
-        output::say(&format!(
-            "{node} is in standby and will stay there: baton unstandby {node}"
-        ));
-    }
-    nodes.retain(|node| context.is_ready(node) && !context.resource.is_disabled());
-    if nodes.is_empty() {
-        return Err(Error::State(
-            "there is no running server to restart: see baton status".to_owned(),
-        ));
-    }
-    let primary = context.primary();
-    nodes.sort_by_key(|node| primary.as_ref() == Some(node));
-    // The restart of a replica may remove what stands in the way of the switchover, such as its older version.
-    for node in &nodes {
-        context.require_service(node)?;
-        if context.refuses(Action::StopServer(node))? {
-            return Ok(Health::Degraded);
-        }
-    }
-    if let [only] = &nodes[..]
-        && is_refused(context, only)?
-    {
-        return Ok(Health::Degraded);
-    }
-    output::say(&format!(
-        "The servers on {} will be restarted, one at a time.",
-        nodes.join(", ")
-    ));
-    if nodes.iter().any(|node| context.needs_switchover(node)) {
-        output::say("A switchover precedes the last restart: writes pause for about a second.");
-    }
-    context.name_others(&nodes);
-    if let Some(health) = consent.declined("Continue?")? {
-        return Ok(health);
-    }
-    if !options_are_valid(context, &nodes) {
-        return Ok(Health::Degraded);
-    }
-    if restart_in_turn(context, nodes)? == Health::Critical {
-        return Ok(Health::Critical);
-    }
-    Ok(match paused.is_empty() {
-        true => Health::Fine,
-        false => Health::Degraded,
-    })
-}
-
-/// Stops at the first server that does not return to service.
-fn restart_in_turn(context: &mut ClusterContext, nodes: Vec<String>) -> Result<Health> {
-    for node in nodes {
-        context.wait_until("Pacemaker", START, |_| Ok(Some(())))?;
-        if context.is_paused(&node) {
-            output::say(&format!(
-                "{node} was put in standby in the meantime and will stay there."
-            ));
-            continue;
-        }
-        let restarted = stop(context, &node).and_then(|health| match health {
-            Health::Fine => resume(context, &node),
-            other => Ok(other),
-        });
-        if let Err(error) = &restarted {
-            output::say_wrapped("", &error.to_string());
-        }
-        if !matches!(restarted, Ok(Health::Fine)) {
-            output::say(&format!("Stopped at {node}: the remaining servers were not restarted."));
-            if context.is_paused(&node) {
-                output::say(&format!("{node} is still in standby: baton unstandby {node}"));
-            }
-            return Ok(Health::Critical);
-        }
-    }
-    Ok(Health::Fine)
-}
-
-/// A server that rejects its options would not come back, so all are checked before the first one is stopped.
-fn options_are_valid(context: &ClusterContext, nodes: &[String]) -> bool {
-    let mut are_valid = true;
-    for node in nodes {
-        // A single server's agent takes no requests, and nothing is lost by trying to start one that is down.
-        if !context.topology().has_replication() || !context.runs_on(&context.resource.id, node) {
-            continue;
-        }
-        match options::ask(&context.resource, &context.own_name, node, || context.probe(node)) {
-            Ok(None) => {}
-            Ok(Some(errors)) => {
-                let text = format!("the server will not start with its current configuration: {errors}");
-                Problem::on(node, text, None).print();
-                are_valid = false;
-            }
-            Err(error) => output::say_wrapped("", &format!("The configuration of {node} was not checked: {error}")),
-        }
-    }
-    if !are_valid {
-        output::say("No server was stopped. Fix the configuration and rerun the command.");
-    }
-    // Until a probe has finished, Pacemaker does not know the role of its node.
-    context.await_idle(SETTLE);
-    are_valid
 }
 
 impl ClusterContext {

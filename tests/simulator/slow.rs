@@ -9,7 +9,7 @@ use crate::error::Result;
 use crate::mysql::state::{Bottleneck, Latency, Probe, Reaction, Role, Speed, SpeedMemory};
 
 impl World {
-    /// The verdict of a node once its speed has lasted. decide/tests/latency.rs tests how probes lead there.
+    /// The verdict of a node once its speed has lasted. src/mysql/decide/tests/latency.rs tests how probes lead there.
     pub(super) fn latency(&self, node: usize) -> Latency {
         let machine = &self.machines[node];
         let is_primary = machine.record.role == Role::Primary;

@@ -10,7 +10,7 @@ use crate::fence_device::{self, FenceDevice};
 use crate::health::Health;
 use crate::health::model::Problem;
 use crate::operations::consent::{Consent, end_dry_run};
-use crate::operations::standby;
+use crate::operations::{restart, standby};
 use crate::output::{self, Colour, Ticker};
 use crate::remote::Node;
 use crate::setup::facts::ports::PortCheck;
@@ -108,7 +108,7 @@ impl Executor<'_> {
                 discard_old,
             } => self.rebuild(node, from, *discard_old),
             Action::Restart { resource } => ClusterContext::find(Some(resource), COMMAND_TIMEOUT)
-                .and_then(|mut context| standby::restart(&mut context, None, Consent::given())),
+                .and_then(|mut context| restart::restart(&mut context, None, Consent::given())),
             Action::AwaitReplicas(nodes) => await_replicas(nodes),
             Action::Drill(drill) => drill::run(drill, self.assume_yes),
         };

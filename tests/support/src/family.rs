@@ -87,7 +87,7 @@ pub struct Family {
     pub unprovable: (&'static str, &'static str),
 }
 
-const OWN_TABLES: &str = "GRANT CREATE, SELECT, INSERT, UPDATE, DELETE ON baton.* TO baton@localhost;";
+const OWN_TABLES: &str = "GRANT CREATE, DROP, SELECT, INSERT, UPDATE, DELETE ON baton.* TO baton@localhost;";
 
 const MARIADB: Family = Family {
     program: "mariadbd",

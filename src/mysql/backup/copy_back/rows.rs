@@ -19,6 +19,8 @@ use crate::mysql::server::dialect::table::identifier;
 use crate::mysql::server::temporary::Server;
 use crate::sys::{clock, pacer};
 
+/// A loaded row is written to the table, the doublewrite buffer, the redo log, the binary log, its cache, a relay log and the archive.
+const DISK_WRITES_PER_BYTE: usize = 7;
 /// Generated columns and CHECK constraints may depend on the time zone.
 const SERVER_TIME_ZONE: &str = "SET time_zone = DEFAULT";
 
@@ -138,7 +140,8 @@ fn load(server: Server<'_>, mut events: Events, primary: &mut Connection, progre
             let bytes = 3 * event.bytes().len() as u64;
             require_room(&server.config.datadir, bytes)?;
             require_room(logs.parent().unwrap_or(&logs), bytes)?;
-            server.pacer.pass(bytes as usize);
+            let disk_bytes = DISK_WRITES_PER_BYTE * event.bytes().len();
+            server.pacer.pass(disk_bytes);
             require_writable(primary)?;
             event.end_statement();
             let began = Instant::now();
@@ -148,7 +151,7 @@ fn load(server: Server<'_>, mut events: Events, primary: &mut Connection, progre
             primary.run("COMMIT")?;
             let committing = began.elapsed() - executing;
             // A commit also waits for a replica's disk. A busy CPU delays both steps alike.
-            pacer::pause_after(committing.saturating_sub(executing), bytes);
+            pacer::pause_after(committing.saturating_sub(executing), disk_bytes as u64);
             progress(&format!("{} MB loaded", events.offset / 1_000_000));
         }
     }
