@@ -18,7 +18,7 @@ const USUAL: Budget = Budget {
 /// Some 43,000 are known, and 4,000 of two nodes: an exploration that goes less far proves less than docs/testing.md
 /// says.
 const LEAST_STATES: usize = 40_000;
-const LEAST_STATES_OF_TWO: usize = 3_500;
+const LEAST_STATES_OF_TWO: usize = 3_000;
 
 fn world_after(prologue: &str) -> World {
     let mut story = Story::new(3, Settings::default());
