@@ -116,7 +116,9 @@ pub(super) fn notice(context: &ClusterContext, overview: &Overview, member: &Mem
     let mut code = Code::HighLatency;
     // A successor that has been slow ever since its promotion has no usual load to be compared with.
     if context.is_primary(&member.node)
+        && member.work.is_empty()
         && let Some(former) = Facts::of(context, overview).handed_over_by
+        && former != member.node
     {
         text = format!("{}. {}", describe(resource, latency), Obstacle::HandedOver(former));
         code = Code::SlowNode;

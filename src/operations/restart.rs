@@ -37,7 +37,8 @@ pub(crate) fn restart(context: &mut ClusterContext, node: Option<&str>, consent:
     // The restart of a replica may remove what stands in the way of the switchover, such as its older version.
     for node in &nodes {
         context.require_service(node)?;
-        if context.refuses(Action::StopServer(node))? {
+        // Of two primaries, the read-only one is restarted first, and may be writable afterwards.
+        if !context.is_only_primary_of_two(node) && context.refuses(Action::StopServer(node))? {
             return Ok(Health::Degraded);
         }
     }

@@ -65,6 +65,8 @@ pub(crate) struct NodeFacts {
     pub(crate) is_fast: bool,
     /// Other processes use the CPU that its server lacks.
     pub(crate) has_busy_neighbours: bool,
+    /// Its release of baton takes no part in a handover.
+    pub(crate) has_older_agent: bool,
     /// Anything else that is wrong there, although it could be promoted.
     pub(crate) problem: Option<String>,
 }
@@ -106,7 +108,9 @@ impl Facts {
         let mut facts = Facts::of_pacemaker(context);
         facts.has_unreadable_reports = overview.unheard.is_some();
         let handover = keys::HANDOVER.read(cib, id).ok().flatten();
-        let handover = handover.filter(|record| record.is_in_force(&history::read(cib, id), context.observed_at));
+        let epoch = overview.epoch.as_ref().map_or(0, |epoch| epoch.number);
+        let handover =
+            handover.filter(|record| record.is_in_force(epoch, &history::read(cib, id), context.observed_at));
         facts.handed_over_by = handover.map(|record| record.from);
         let mut dependents = cib.dependents_of(&context.resource).into_iter();
         facts.companion = dependents.find(|other| !is_address(other)).map(|other| other.id);
@@ -166,6 +170,7 @@ impl NodeFacts {
         if let Some(latency) = &member.latency {
             self.is_fast = latency.speed == Speed::Normal;
             self.has_busy_neighbours = latency.has_busy_neighbours;
+            self.has_older_agent = !latency.supports_handover;
         }
     }
 }

@@ -51,6 +51,9 @@ pub(crate) enum Obstacle {
     NoWritablePrimary,
     /// With the former primary.
     HandedOver(String),
+    /// This node was promoted again after its handover.
+    HandoverFailed(String),
+    OlderAgent(String),
     /// This resource runs with the primary, and would take its load along.
     LoadMovesAlong(String),
     // In the node that would be stopped.
@@ -167,12 +170,18 @@ impl Search<'_> {
     /// No person weighs this move, so any doubt stands in its way.
     fn handover(&mut self, to: &NodeFacts) {
         let facts = self.facts;
-        self.found
-            .extend(facts.handed_over_by.clone().map(Obstacle::HandedOver));
+        if let Some(former) = facts.handed_over_by.clone() {
+            if facts.node(&former).needs_switchover {
+                self.found.push(Obstacle::HandoverFailed(former));
+            } else {
+                self.found.push(Obstacle::HandedOver(former));
+            }
+        }
         self.switchover(to, OldPrimary::Replicates);
         self.add_if(facts.has_unreadable_reports, Obstacle::UnreadableReports);
         let Some(from) = facts.writable_primary() else { return };
         for node in [from, to] {
+            self.add_if(node.has_older_agent, Obstacle::OlderAgent(node.name.clone()));
             for kind in &node.work {
                 self.work(node, *kind);
             }
@@ -206,6 +215,8 @@ impl Search<'_> {
     fn automatic_rebuild(&mut self, node: &NodeFacts) {
         self.rebuild(node);
         self.self_heal(node);
+        // They would show a running restore, or a donor's damage.
+        self.add_if(self.facts.has_unreadable_reports, Obstacle::UnreadableReports);
         if let Some(database) = node.other_primary.clone() {
             let node = node.name.clone();
             self.found.push(Obstacle::OtherPrimary { node, database });
@@ -260,12 +271,13 @@ impl Obstacle {
     /// Whether another target than this one would fare no better.
     fn applies_to_all_nodes(&self, target: &str) -> bool {
         match self {
-            Obstacle::Maintenance(node) | Obstacle::Work(_, node) => node != target,
+            Obstacle::Maintenance(node) | Obstacle::Work(_, node) | Obstacle::OlderAgent(node) => node != target,
             Obstacle::NoQuorum
             | Obstacle::Unclean(_)
             | Obstacle::UnreadableReports
             | Obstacle::NoWritablePrimary
             | Obstacle::HandedOver(_)
+            | Obstacle::HandoverFailed(_)
             | Obstacle::LoadMovesAlong(_) => true,
             _ => false,
         }
@@ -295,6 +307,10 @@ impl fmt::Display for Obstacle {
                 "{node} was slow too, less than a day ago, and there is only one handover. \
                  The load is probably too high for any node"
             ),
+            Obstacle::HandoverFailed(node) => {
+                format!("{node} is primary again after a handover less than a day ago: see `baton history`")
+            }
+            Obstacle::OlderAgent(node) => format!("{node} runs an older release of baton"),
             Obstacle::LoadMovesAlong(resource) => format!(
                 "Other programs use its CPU, and {resource} would move with the primary. \
                  The load is probably too high for any node"

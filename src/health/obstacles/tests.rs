@@ -55,7 +55,10 @@ fn whatever_blocks_a_switchover_blocks_a_handover() {
 
 #[test]
 fn a_doubt_blocks_a_handover_and_no_administrator() {
-    let changes: [fn(&mut Facts); 11] = [
+    let changes: [fn(&mut Facts); 14] = [
+        |facts| facts.handed_over_by = Some("n1".to_owned()),
+        |facts| facts.nodes[0].has_older_agent = true,
+        |facts| facts.nodes[1].has_older_agent = true,
         |facts| facts.handed_over_by = Some("n2".to_owned()),
         |facts| facts.has_unreadable_reports = true,
         |facts| facts.nodes[0].work.push(WorkKind::ReceiveBackup),
@@ -98,7 +101,8 @@ fn a_restore_blocks_all_that_would_interrupt_it_except_a_shutdown() {
 
 #[test]
 fn an_automatic_rebuild_has_more_obstacles_than_an_administrator() {
-    let changes: [fn(&mut Facts); 2] = [
+    let changes: [fn(&mut Facts); 3] = [
+        |facts| facts.has_unreadable_reports = true,
         |facts| facts.unclean.push("n3".to_owned()),
         |facts| facts.nodes[1].other_primary = Some("shop".to_owned()),
     ];

@@ -48,10 +48,11 @@ pub(crate) fn check(resource: &Resource<'_>) -> Result<()> {
         return publish(resource, memory, None);
     }
     let measurements = measurements(resource, &probes);
-    let latency = match resource.term() {
+    let mut latency = match resource.term() {
         Some(epoch) => check_primary(resource, &measurements, &epoch, &mut memory)?,
         None => measurements.of_replica().after(memory.published.as_ref()),
     };
+    latency.supports_handover = true;
     publish(resource, memory, Some(latency))
 }
 

@@ -16,8 +16,11 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    /// It lasts for a day, or until an administrator moves the primary.
-    pub(crate) fn is_in_force(&self, history: &[Promotion], now: i64) -> bool {
+    /// It counts from the next promotion on: for a day, or until an administrator moves the primary.
+    pub(crate) fn is_in_force(&self, current_epoch: u64, history: &[Promotion], now: i64) -> bool {
+        if current_epoch <= self.epoch {
+            return false;
+        }
         // The first promotion since then is the handover itself.
         let mut later = history.iter().filter(|promotion| promotion.epoch > self.epoch).skip(1);
         now < self.at + LIFETIME_SECONDS && !later.any(|next| next.is_planned() && next.from.as_ref() != Some(&next.to))

@@ -104,6 +104,8 @@ pub(crate) struct Latency {
     pub(crate) has_busy_neighbours: bool,
     /// This replica was failing as primary, and has not been fast since.
     pub(crate) has_handed_over: bool,
+    /// False from release 1.1.0, whose agent neither asks for a handover nor starts one.
+    pub(crate) supports_handover: bool,
 }
 
 impl Latency {

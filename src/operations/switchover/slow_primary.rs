@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use super::watch::Watch;
-use super::{await_beginning, facts_for_move, raise_score};
+use super::{END, await_beginning, facts_for_move, raise_score};
 use crate::cluster::Cluster;
 use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::{Error, Result};
@@ -14,6 +14,7 @@ use crate::health::failover::targets;
 use crate::health::obstacles::{Action, successor};
 use crate::keys;
 use crate::mysql::records::handover::Record;
+use crate::mysql::stored;
 use crate::ocf::env::Env;
 use crate::ocf::log;
 use crate::sys::deadline::Deadline;
@@ -21,6 +22,7 @@ use crate::sys::files::{self, Lock};
 
 /// For each answer of the slow primary.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(8);
+const SCORE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Runs in the environment of the monitor, whose next run reports an error.
 pub(crate) fn run(resource: Option<&str>) -> Result<Health> {
@@ -43,11 +45,14 @@ fn take_over_if_possible(resource: &str) -> Result<()> {
     let mut context = ClusterContext::find(Some(resource), COMMAND_TIMEOUT)?;
     context.patience = QUERY_TIMEOUT;
     let overview = context.overview()?;
-    // The servers may have taken long to answer.
+    // The servers may have taken so long to answer that the primary has moved, or has fallen back to asynchronous replication.
     context.refresh()?;
-    let Some(epoch) = overview.epoch.clone().filter(|epoch| context.is_primary(&epoch.node)) else {
+    let Some(epoch) = stored::epoch(&context.configuration, resource)? else {
         return Ok(());
     };
+    if overview.epoch.as_ref() != Some(&epoch) || !context.is_primary(&epoch.node) {
+        return Ok(());
+    }
     let latency = overview
         .member(&epoch.node)
         .and_then(|primary| primary.latency.as_ref());
@@ -77,7 +82,7 @@ fn take_over_if_possible(resource: &str) -> Result<()> {
     let score = context.score(&node);
     raise_score(&context, &node)?;
     if await_beginning(&mut context, &node, score, &mut watch)? {
-        return Ok(());
+        return keep_score(&mut context, &node, epoch.number);
     }
     let cluster = Cluster::outside_action(context.tools.with(Deadline::after(COMMAND_TIMEOUT)), resource, &node);
     cluster.delete_private(&keys::SLOW_EPOCH.name(resource))?;
@@ -85,4 +90,22 @@ fn take_over_if_possible(resource: &str) -> Result<()> {
     Err(Error::State(
         "Pacemaker did not move the primary: a constraint may hold it in place. See crm_mon".to_owned(),
     ))
+}
+
+/// A slow node takes long to demote. If this node's monitor set its usual score meanwhile, Pacemaker would keep the slow primary.
+fn keep_score(context: &mut ClusterContext, node: &str, old_epoch: u64) -> Result<()> {
+    Deadline::after(END).poll("the end of the handover", SCORE_INTERVAL, || {
+        // Pacemaker's tools time out at times while one node is slow.
+        if context.refresh().is_err() {
+            return Ok(None);
+        }
+        let epoch = stored::epoch(&context.configuration, &context.resource.id)?;
+        if epoch.is_none_or(|epoch| epoch.number != old_epoch) {
+            return Ok(Some(()));
+        }
+        if let Err(error) = raise_score(context, node) {
+            log::debug(&format!("cannot raise the promotion score: {error}"));
+        }
+        Ok(None)
+    })
 }
