@@ -19,7 +19,7 @@ use crate::health::Health;
 use crate::mysql::admin::log_watch::LogWatch;
 use crate::mysql::admin::overview::NodeReport;
 use crate::mysql::heals_itself;
-use crate::mysql::records::backup_state;
+use crate::mysql::records::{backup_state, work};
 use crate::platform::firewall;
 use crate::sys::deadline::Deadline;
 
@@ -80,7 +80,7 @@ struct Worker {
 
 impl Worker {
     fn step(&mut self, resource: &str) {
-        let result = self.work(resource);
+        let result = work::withdraw_ended(resource).and(self.work(resource));
         self.errors.note(resource, &result);
     }
 

@@ -26,3 +26,20 @@ impl Record {
         now < self.at + LIFETIME_SECONDS && !later.any(|next| next.is_planned() && next.from.as_ref() != Some(&next.to))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_attempt_that_ended_the_epoch_counts_and_only_for_a_day() {
+        let record = Record {
+            at: 100,
+            from: "n1".to_owned(),
+            epoch: 4,
+        };
+        assert!(!record.is_in_force(4, &[], 101));
+        assert!(record.is_in_force(5, &[], 101));
+        assert!(!record.is_in_force(5, &[], 100 + LIFETIME_SECONDS));
+    }
+}

@@ -1,7 +1,7 @@
 //! Records which of baton's long-running work is in progress, and where.
 //!
 //! Each piece of work has a file that names its process, so its own node knows exactly what runs. For the other nodes, the process
-//! publishes all of these in a private attribute, as a lease: what a killed process has published expires by itself.
+//! publishes all of these in a private attribute, as a lease. `baton maintain` withdraws what a killed process has published.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -24,8 +24,9 @@ use crate::sys::deadline::Deadline;
 use crate::sys::process::Process;
 use crate::sys::{clock, files, random};
 
-const RENEWAL_INTERVAL: Duration = Duration::from_secs(3);
-const LEASE_SECONDS: u64 = 10;
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(30);
+/// Matters only if `baton maintain` is stopped or busy. It is long because the nodes' clocks may differ.
+const LEASE_SECONDS: u64 = 600;
 const TOOL_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -81,17 +82,34 @@ pub(crate) fn begin_on(resource: &str, nodes: &[String], kind: WorkKind) -> Work
     let resource = resource.to_owned();
     let (running, ended) = mpsc::channel();
     let thread = std::thread::spawn(move || {
-        // The next renewal or the expiry makes up for a failure.
+        // The next renewal or `baton maintain` makes up for a failure.
         let _ = publish(&resource);
         while ended.recv_timeout(RENEWAL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             let _ = publish(&resource);
         }
-        let _ = files::remove(&file);
-        let _ = publish(&resource);
+        let _ = end(&resource, &file);
     });
     WorkGuard {
         publisher: Some((running, thread)),
     }
+}
+
+/// If the lease cannot be changed now, the empty file makes `baton maintain` try again.
+fn end(resource: &str, path: &Path) -> Result<()> {
+    let emptied = own_process().and_then(|process| {
+        let entries = Vec::new();
+        store::save_file(path, &WorkFile { process, entries })
+    });
+    if emptied.is_err() {
+        files::remove(path)?;
+    }
+    publish(resource)?;
+    files::remove(path)
+}
+
+fn own_process() -> Result<Process> {
+    Process::find(std::process::id().cast_signed())
+        .ok_or_else(|| Error::State("cannot find this process in /proc".to_owned()))
 }
 
 impl Drop for WorkGuard {
@@ -133,6 +151,16 @@ pub(crate) fn runs_here(resource: &str) -> bool {
     local_entries(&directory(resource)).is_ok_and(|entries| !entries.is_empty())
 }
 
+/// Withdraws the work of this node's processes that were killed, or could not withdraw it.
+pub(crate) fn withdraw_ended(resource: &str) -> Result<()> {
+    let mut files = work_files(&directory(resource))?;
+    files.retain(|(_, file)| file.entries.is_empty() || !file.process.is_alive());
+    if !files.is_empty() {
+        publish(resource)?;
+    }
+    files.iter().try_for_each(|(path, _)| files::remove(path))
+}
+
 impl Lease {
     /// A clock that is set back must not prolong it.
     fn is_valid_at(&self, now: i64) -> bool {
@@ -141,8 +169,7 @@ impl Lease {
 }
 
 fn create_file(directory: &Path, nodes: &[String], kind: WorkKind) -> Result<PathBuf> {
-    let process = Process::find(std::process::id().cast_signed())
-        .ok_or_else(|| Error::State("cannot find this process in /proc".to_owned()))?;
+    let process = own_process()?;
     let work = RunningWork {
         kind,
         since: clock::unix_seconds(),
@@ -159,22 +186,30 @@ fn create_file(directory: &Path, nodes: &[String], kind: WorkKind) -> Result<Pat
     Ok(path)
 }
 
-/// The work of this node's processes. Deletes the files of those that have ended.
-fn local_entries(directory: &Path) -> Result<Vec<Entry>> {
+fn work_files(directory: &Path) -> Result<Vec<(PathBuf, WorkFile)>> {
     let failed = |error| Error::file("cannot list", directory, error);
     let listing = match std::fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         listing => listing.map_err(failed)?,
     };
-    let mut entries = Vec::new();
+    let mut found = Vec::new();
     for item in listing {
         let path = item.map_err(failed)?.path();
-        if path.extension().is_none_or(|extension| extension != "json") {
-            continue;
+        if path.extension().is_some_and(|extension| extension == "json")
+            && let Some(file) = store::load_file(&path)?
+        {
+            found.push((path, file));
         }
-        match store::load_file::<WorkFile>(&path)? {
-            Some(file) if file.process.is_alive() => entries.extend(file.entries),
-            Some(_) | None => drop(files::remove(&path)),
+    }
+    Ok(found)
+}
+
+/// The work of this node's living processes.
+fn local_entries(directory: &Path) -> Result<Vec<Entry>> {
+    let mut entries = Vec::new();
+    for (_, file) in work_files(directory)? {
+        if file.process.is_alive() {
+            entries.extend(file.entries);
         }
     }
     entries.sort();
@@ -220,7 +255,7 @@ mod tests {
         file.process.pid = i32::MAX;
         store::save_file(&path, &file).unwrap();
         let entries = local_entries(directory.path()).unwrap();
-        assert!(entries.len() == 1 && entries[0].work.kind == WorkKind::Backup && !path.exists());
+        assert!(entries.len() == 1 && entries[0].work.kind == WorkKind::Backup);
     }
 
     #[test]
@@ -228,7 +263,7 @@ mod tests {
         let text = r#"{"format":2,"renewed_at":100,"entries":[{"node":"n2","kind":"upgrade","since":7}]}"#;
         let lease: Lease = format::value(text).unwrap();
         assert_eq!(lease.entries[0].work.kind, WorkKind::Other);
-        assert!(lease.is_valid_at(95) && lease.is_valid_at(110));
-        assert!(!lease.is_valid_at(111) && !lease.is_valid_at(89));
+        assert!(lease.is_valid_at(0) && lease.is_valid_at(700));
+        assert!(!lease.is_valid_at(701) && !lease.is_valid_at(-501));
     }
 }

@@ -14,7 +14,7 @@ use crate::health::failover::targets;
 use crate::health::obstacles::{Action, successor};
 use crate::keys;
 use crate::mysql::records::handover::Record;
-use crate::mysql::stored;
+use crate::mysql::records::stored;
 use crate::ocf::env::Env;
 use crate::ocf::log;
 use crate::sys::deadline::Deadline;
