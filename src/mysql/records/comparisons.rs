@@ -46,6 +46,15 @@ pub(crate) struct Difference {
     /// A crash can cause it. Noted only while a node awaits its comparison.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_non_transactional: bool,
+    /// It was known before that crash.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_older_than_crash: bool,
+}
+
+impl Difference {
+    pub(crate) fn may_come_from_crash(&self) -> bool {
+        self.is_non_transactional && !self.is_older_than_crash
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,6 +142,7 @@ impl Record {
                         nodes,
                         scope,
                         is_non_transactional: false,
+                        is_older_than_crash: false,
                     });
                 }
             }
@@ -143,10 +153,10 @@ impl Record {
     }
 
     /// Forgets the crashes of those `nodes` whose non-transactional `tables` are equal to the first node's. The first node's own crash
-    /// ends if any other node is equal to it. `earlier` are the crashes from before the comparison.
+    /// ends if any other node is equal to it. `before` is the record from before the comparison.
     fn settle_crashes(
         &mut self,
-        earlier: &BTreeMap<String, String>,
+        before: &Record,
         nodes: &[String],
         tables: &BTreeSet<TableName>,
         verdicts: &BTreeMap<TableName, Verdict>,
@@ -156,6 +166,11 @@ impl Record {
         };
         for difference in &mut self.differences {
             difference.is_non_transactional |= tables.contains(&difference.table);
+            let mut known = before
+                .differences
+                .iter()
+                .filter(|known| known.table == difference.table);
+            difference.is_older_than_crash = known.any(|known| !known.may_come_from_crash());
         }
         let mut equal: Vec<&String> = others.iter().collect();
         for table in tables {
@@ -171,7 +186,7 @@ impl Record {
             equal.push(reference);
         }
         self.crashes
-            .retain(|node, time| !equal.contains(&node) || earlier.get(node) != Some(time));
+            .retain(|node, time| !equal.contains(&node) || before.crashes.get(node) != Some(time));
     }
 
     /// One of the `members` now has a copy of the donor's data, with its differences.
@@ -225,7 +240,7 @@ pub(crate) fn settle_crashes(
     verdicts: &BTreeMap<TableName, Verdict>,
 ) -> Result<Record> {
     change(tools, resource, |record| {
-        record.settle_crashes(&before.crashes, nodes, tables, verdicts)
+        record.settle_crashes(before, nodes, tables, verdicts)
     })
 }
 
@@ -288,12 +303,34 @@ mod tests {
             };
             let verdicts = BTreeMap::from([(table.clone(), verdict)]);
             record.update(&nodes, &verdicts, Scope::Partial);
-            record.settle_crashes(&crashes(earlier), &nodes, &BTreeSet::from([table.clone()]), &verdicts);
+            let before = Record {
+                crashes: crashes(earlier),
+                ..Record::default()
+            };
+            record.settle_crashes(&before, &nodes, &BTreeSet::from([table.clone()]), &verdicts);
             assert_eq!(
                 (record.crashes.len(), record.awaits_comparison("n2")),
                 (left, is_awaited)
             );
             assert_eq!(record.may_differ("n2"), left == 3);
+        }
+    }
+
+    #[test]
+    fn a_crash_does_not_explain_a_difference_that_was_known_before() {
+        let nodes = ["n1", "n2"].map(str::to_owned);
+        let differs = Verdict::DefinitionDiffers {
+            nodes: BTreeSet::from(["n2".to_owned()]),
+        };
+        let mut record = Record::default();
+        update(&mut record, &["n1", "n2"], &differs, 1, Scope::Partial);
+        for _ in 0..2 {
+            let before = record.clone();
+            update(&mut record, &["n1", "n2"], &differs, 2, Scope::Partial);
+            let tables = record.tables().collect();
+            record.settle_crashes(&before, &nodes, &tables, &BTreeMap::new());
+            let explained: Vec<bool> = record.differences.iter().map(Difference::may_come_from_crash).collect();
+            assert_eq!(explained, [false, true]);
         }
     }
 

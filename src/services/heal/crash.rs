@@ -14,7 +14,7 @@ use crate::output;
 
 /// A query blocks the writes to its table, on the primary too.
 const QUERY_LIMIT: Duration = Duration::from_secs(5);
-/// After so many comparisons that had to leave out a table, a replica is rebuilt instead.
+/// After so many comparisons that had to leave out a table, a replica is rebuilt. The comparisons go on until then.
 const ATTEMPTS: u32 = 4;
 
 #[derive(Default)]
@@ -47,7 +47,11 @@ impl Check {
                 ..Check::default()
             };
         }
-        self.is_due = record.awaits_comparison(node) && !self.has_given_up();
+        self.is_due = record.awaits_comparison(node);
+        // A former primary gets new attempts before it is rebuilt.
+        if context.is_primary(node) {
+            self.incomplete_attempts = 0;
+        }
         let mut result = Ok(());
         if self.is_due
             && self.backoff.as_ref().is_none_or(Backoff::is_over)

@@ -131,13 +131,18 @@ fn crash_state(context: &ClusterContext, check: &Check) -> Crash {
     }
 }
 
+fn has_primary_crashed(context: &ClusterContext) -> bool {
+    let record = comparisons::Record::read(&context.configuration, &context.resource.id);
+    context.primary().is_some_and(|node| record.crashes.contains_key(&node))
+}
+
 /// Whether `baton verify` has found a difference that no crash of this node explains.
 fn has_other_differences(context: &ClusterContext) -> bool {
     let node = &context.own_name;
     let record = comparisons::Record::read(&context.configuration, &context.resource.id);
     let has_crashed = record.crashes.contains_key(node);
     let mut differences = record.differences_of(node);
-    record.has_more || differences.any(|difference| !has_crashed || !difference.is_non_transactional)
+    record.has_more || differences.any(|difference| !has_crashed || !difference.may_come_from_crash())
 }
 
 fn find_work(context: &ClusterContext, needs_data: bool) -> Result<Option<Work>> {
@@ -194,6 +199,7 @@ fn repair(
         past,
         rows_may_differ: has_other_differences(context),
         crash,
+        has_primary_crashed: has_primary_crashed(context),
     };
     let cause = match treatment(&diagnosis) {
         Treatment::Wait(why) => {

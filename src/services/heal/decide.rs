@@ -37,6 +37,8 @@ pub(super) struct Diagnosis {
     /// According to `baton verify`, and not because of a crash.
     pub(super) rows_may_differ: bool,
     pub(super) crash: Crash,
+    /// The primary's non-transactional tables are in doubt too.
+    pub(super) has_primary_crashed: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,9 +81,13 @@ pub(super) fn treatment(node: &Diagnosis) -> Treatment {
             node.code,
             Code::ErrantTransactions | Code::Diverged | Code::ApplierFailed | Code::SkippedTransactions
         );
+    let may_differ_by_crash = matches!(node.crash, Crash::Differs | Crash::NotComparable);
     Treatment::Rebuild(match (surplus, node.code) {
         _ if node.is_damaged => Cause::DamagedFiles,
-        _ if matches!(node.crash, Crash::Differs | Crash::NotComparable) => Cause::NonTransactionalTables,
+        _ if may_differ_by_crash && node.has_primary_crashed && node.code == Code::Other => {
+            return Treatment::Wait("the primary has crashed too, and may have the worse copy of a table");
+        }
+        _ if may_differ_by_crash => Cause::NonTransactionalTables,
         (Surplus::Uncommitted(count), _) => Cause::Uncommitted(count),
         (Surplus::ReceivedLate, _) => Cause::ReceivedLate,
         (Surplus::Harmless(count), _) if errant_explains => Cause::HarmlessErrant(count),
@@ -136,6 +142,7 @@ mod tests {
             past: Past::default(),
             rows_may_differ: false,
             crash: Crash::None,
+            has_primary_crashed: false,
         };
         change(&mut node);
         match treatment(&node) {
@@ -208,6 +215,12 @@ mod tests {
             node.rows_may_differ = true;
         };
         assert_eq!(cause(nothing, Code::Other, also_others), None);
+        let also_the_primary = |node: &mut Diagnosis| {
+            node.crash = Crash::Differs;
+            node.has_primary_crashed = true;
+        };
+        assert_eq!(cause(nothing, Code::Other, also_the_primary), None);
+        assert_eq!(cause(nothing, Code::ApplierFailed, also_the_primary), rebuilt);
     }
 
     #[test]
