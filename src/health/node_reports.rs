@@ -41,6 +41,19 @@ fn corruption(context: &ClusterContext, overview: &Overview, node: &str, damage:
     Problem::on(node, text, Some(next)).coded(Code::CorruptFiles)
 }
 
+/// A notice, because an application can write such a line into the log.
+pub(super) fn unchecked_tables(member: &Member) -> Option<Problem> {
+    let tables = &member.report.as_ref()?.unchecked_tables;
+    if tables.is_empty() || !member.is_writable() || member.damage().is_some() {
+        return None;
+    }
+    let text = format!(
+        "its error log names an index of {} as damaged, which is not confirmed. baton runs CHECK TABLE only on a replica:",
+        tables.join(", ")
+    );
+    Some(Problem::on(&member.node, text, Some("baton switchover".to_owned())).coded(Code::NotChecked))
+}
+
 /// A problem if the server aborts by itself, and otherwise a notice.
 pub(super) fn crashes(member: &Member) -> Option<Problem> {
     let (node, report) = (&member.node, member.report.as_ref()?);

@@ -13,6 +13,7 @@ pub(super) fn notices(context: &ClusterContext, overview: &Overview) -> Vec<Prob
         if member.report.as_ref().is_some_and(|it| !it.keeps_aborting()) {
             found.extend(super::node_reports::crashes(member));
         }
+        found.extend(super::node_reports::unchecked_tables(member));
         // The agent of a stopped server does not withdraw its notices.
         if !context.runs_on(&context.resource.id, &member.node) {
             continue;

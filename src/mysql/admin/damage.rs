@@ -13,6 +13,7 @@ use crate::cluster::store;
 use crate::error::Result;
 use crate::keys;
 use crate::mysql::config::Config;
+use crate::mysql::server::dialect::probe;
 use crate::mysql::server::dialect::table::check;
 use crate::mysql::server::dialect::table::checksum::TableName;
 use crate::mysql::server::{connect, datadir};
@@ -23,6 +24,8 @@ use crate::sys::files;
 
 /// How many claims wait for their examination. Real damage is logged again at the next access.
 const MAX_CLAIMS: usize = 32;
+/// How many of the tables that wait for a check are reported.
+const MAX_REPORTED: usize = 5;
 const CHECK_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// Between two runs of `CHECK TABLE` for one table, however often the log names it.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3600);
@@ -51,13 +54,21 @@ pub(crate) fn forget(resource: &str) -> Result<()> {
     files::remove(&path(resource))
 }
 
+struct RunningCheck {
+    table: TableName,
+    suspect: Suspect,
+    session: u64,
+    /// Returns whether the table is corrupt.
+    thread: JoinHandle<Result<bool>>,
+}
+
 #[derive(Default)]
 pub(super) struct Examiner {
     /// Messages from the log, oldest first.
     claims: VecDeque<String>,
     /// The tables that wait for `CHECK TABLE`, which never runs on a primary.
     unchecked: BTreeMap<TableName, Suspect>,
-    running: Option<(Suspect, JoinHandle<Result<bool>>)>,
+    running: Option<RunningCheck>,
     next_checks: BTreeMap<TableName, Deadline>,
     next_open: Option<Deadline>,
 }
@@ -172,26 +183,42 @@ impl Examiner {
 
     /// Runs one `CHECK TABLE` at a time in the background. Returns a finished one, with whether its table is corrupt.
     fn check_tables(&mut self, config: &Config) -> Option<(Suspect, bool)> {
-        if let Some((suspect, thread)) = self.running.take_if(|(_, thread)| thread.is_finished()) {
-            match thread.join().ok()? {
-                Ok(is_corrupt) => return Some((suspect, is_corrupt)),
+        if let Some(finished) = self.running.take_if(|check| check.thread.is_finished()) {
+            match finished.thread.join().ok()? {
+                Ok(is_corrupt) => return Some((finished.suspect, is_corrupt)),
                 Err(error) => eprintln!("{}", output::printable(&format!("cannot check a table: {error}"))),
             }
         }
-        if self.running.is_some() || self.unchecked.is_empty() {
+        if self.running.is_none() && self.unchecked.is_empty() {
             return None;
         }
-        if !check::is_read_only(&mut connect::local_connection(config, QUERY_TIMEOUT).ok()?).ok()? {
-            return None;
+        let mut server = connect::local_connection(config, QUERY_TIMEOUT).ok()?;
+        if probe::is_writable(&mut server).ok()? {
+            // This node was promoted during the check, which is repeated when it is a replica again.
+            check::interrupt(&mut server, self.running.as_ref()?.session).ok()?;
+            let interrupted = self.running.take()?;
+            self.unchecked.insert(interrupted.table, interrupted.suspect);
+        } else if self.running.is_none() {
+            let mut connection = connect::local_connection(config, CHECK_TIMEOUT).ok()?;
+            let (table, suspect) = self.unchecked.pop_first()?;
+            self.next_checks.insert(table.clone(), Deadline::after(CHECK_INTERVAL));
+            self.running = Some(RunningCheck {
+                table: table.clone(),
+                suspect,
+                session: connection.id(),
+                thread: std::thread::spawn(move || check::is_corrupt(&mut connection, &table)),
+            });
         }
-        let mut connection = connect::local_connection(config, CHECK_TIMEOUT).ok()?;
-        let (table, suspect) = self.unchecked.pop_first()?;
-        self.next_checks.insert(table.clone(), Deadline::after(CHECK_INTERVAL));
-        self.running = Some((
-            suspect,
-            std::thread::spawn(move || check::is_corrupt(&mut connection, &table)),
-        ));
         None
+    }
+
+    /// The tables that the log names as corrupt, and that wait for their check.
+    pub(super) fn unchecked_tables(&self) -> Vec<String> {
+        self.unchecked
+            .keys()
+            .take(MAX_REPORTED)
+            .map(TableName::to_string)
+            .collect()
     }
 
     #[cfg(test)]

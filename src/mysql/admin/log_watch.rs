@@ -57,6 +57,7 @@ impl LogWatch {
         let crashes = launches.recent_crashes();
         Ok(NodeReport {
             damage: self.examiner.update(resource, config, launches.lost_redo.as_deref())?,
+            unchecked_tables: self.examiner.unchecked_tables(),
             crashes: crashes.len(),
             crash_message: crashes.last().and_then(|crash| crash.message.clone()),
             ..NodeReport::default()

@@ -124,7 +124,11 @@ fn text_of_an_application_is_no_damage_and_hides_none() {
     ] {
         node.deadlock_with_line(message);
     }
-    assert_eq!(node.settled(), NodeReport::default());
+    let only_unchecked = NodeReport {
+        unchecked_tables: vec!["app.victim".to_owned()],
+        ..NodeReport::default()
+    };
+    assert_eq!(node.settled(), only_unchecked);
     let checks = "SHOW GLOBAL STATUS LIKE 'Com_check'";
     let count = |node: &Watched| {
         node.server

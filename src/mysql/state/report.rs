@@ -10,6 +10,9 @@ pub(crate) const CRASH_WINDOW_MINUTES: u64 = 5;
 #[serde(default)]
 pub(crate) struct NodeReport {
     pub(crate) damage: Option<FileDamage>,
+    /// The error log names these as corrupt, which only `CHECK TABLE` can confirm.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unchecked_tables: Vec<String>,
     /// How often the server has recently ended without a shutdown.
     pub(crate) crashes: usize,
     /// What it logged about the last of them; none if it was killed.

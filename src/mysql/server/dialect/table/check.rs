@@ -32,8 +32,9 @@ pub(crate) fn open(connection: &mut Connection, table: &TableName, limit: Durati
     Ok(engine.map(str::to_owned))
 }
 
-pub(crate) fn is_read_only(connection: &mut Connection) -> Result<bool> {
-    connection.row("SELECT @@GLOBAL.read_only AS value")?.switch(&["value"])
+/// Ends the `CHECK TABLE` of another session.
+pub(crate) fn interrupt(connection: &mut Connection, session: u64) -> Result<()> {
+    crate::mysql::server::dialect::kill(connection, session)
 }
 
 /// Runs `CHECK TABLE`, which reads the whole table and its indexes. MySQL aborts at a corrupt page.
