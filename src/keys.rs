@@ -120,6 +120,8 @@ keys! {
     SLOW_REPLICA: Mark<Text<bool>> = "slow-replica", Ignore;
     /// Whether this primary is slow and has lost most of its commits.
     SLOW_PRIMARY: Mark<Text<bool>> = "slow-primary", Ignore;
+    /// The agent has withdrawn the promotion score, so a demotion does not wait for a slow server.
+    SCORE_WITHDRAWN: Mark<Empty> = "score-withdrawn", Ignore;
     /// When this replica last read its primary's latency.
     PRIMARY_CHECKED: Mark<Empty> = "primary-checked", Ignore;
     /// The last automatic handover of a slow primary.

@@ -29,11 +29,6 @@ impl Cluster {
         written.and(Published::load(&self.resource).forget(&self.score()))
     }
 
-    /// Whether this node's agent has recently ruled out its promotion.
-    pub(crate) fn has_withdrawn_score(&self) -> bool {
-        Published::load(&self.resource).has(&self.score(), Some(NEVER))
-    }
-
     /// For a node without a server.
     pub(crate) fn withdraw_score(&self) -> Result<()> {
         self.publish(&self.score(), None, &[]).map(drop)

@@ -101,7 +101,7 @@ pub(crate) trait ClusterState {
 
     /// Sets the promotion score; none: this node must not be promoted. Returns whether Pacemaker was told something new.
     fn set_score(&self, score: Option<u32>) -> Result<bool>;
-    /// Whether this node's agent has recently ruled out its promotion, as a monitor does that finds a failure.
+    /// Whether this node's agent has ruled out its promotion, as a monitor does that finds a failure.
     fn has_withdrawn_score(&self) -> bool;
     /// Whether applications may read here.
     fn set_readable(&self, readable: bool) -> Result<()>;

@@ -263,6 +263,7 @@ pub fn forget(instance: &str, datadir: &Path) {
         format!("{instance}.published"),
         format!("{instance}.waiting"),
         format!("{instance}.compared"),
+        format!("{instance}.score-withdrawn"),
         format!("datadir{name}.launches"),
         format!("datadir{name}.lock"),
         format!("datadir{name}.owner"),

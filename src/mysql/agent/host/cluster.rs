@@ -18,6 +18,7 @@ use crate::mysql::state::format::{self, StoredEpoch};
 use crate::mysql::state::format1::Standing;
 use crate::mysql::state::{AckerStatus, Condition, Epoch, PositionReport, Server};
 use crate::ocf::log;
+use crate::sys::files;
 
 impl Host<'_> {
     pub(super) fn name(&self, id: &str) -> String {
@@ -126,13 +127,19 @@ impl ClusterState for Host<'_> {
     }
 
     fn set_score(&self, score: Option<u32>) -> Result<bool> {
-        self.cluster
-            .as_ref()
-            .map_or(Ok(false), |cluster| cluster.set_score(score))
+        let Some(cluster) = &self.cluster else {
+            return Ok(false);
+        };
+        // Without this mark, a demotion only takes longer.
+        let _ = match score {
+            None => keys::SCORE_WITHDRAWN.save(self.instance(), &()),
+            Some(_) => files::remove(&keys::SCORE_WITHDRAWN.path(self.instance())),
+        };
+        cluster.set_score(score)
     }
 
     fn has_withdrawn_score(&self) -> bool {
-        self.cluster.as_ref().is_some_and(Cluster::has_withdrawn_score)
+        keys::SCORE_WITHDRAWN.path(self.instance()).exists()
     }
 
     fn publish_condition(&self, condition: Option<&Condition>) -> Result<()> {
