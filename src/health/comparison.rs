@@ -78,8 +78,9 @@ pub(super) fn crashes(context: &ClusterContext, record: &Record) -> Vec<Problem>
         } else {
             "Compare them:"
         };
-        let text =
-            format!("its server has crashed, so its non-transactional tables, such as MyISAM, may differ. {advice}");
+        let text = format!(
+            "its server has crashed or has interrupted a write, so its non-transactional tables, such as MyISAM, may differ. {advice}"
+        );
         found.push(Problem::on(node, text, Some("baton verify".to_owned())).coded(Code::CrashNotCompared));
     }
     found
@@ -90,7 +91,7 @@ pub(super) fn doubt<'a>(context: &ClusterContext, mut nodes: impl Iterator<Item 
     let record = record(context);
     let node = nodes.find(|node| record.crashes.contains_key(*node))?;
     Some(format!(
-        "{node} has crashed, and its non-transactional tables are not known to be equal to the other nodes'"
+        "{node} has crashed or has interrupted a write, and its non-transactional tables are not known to be equal to the other nodes'"
     ))
 }
 

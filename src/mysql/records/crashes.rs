@@ -4,15 +4,19 @@
 //! Each node has a cluster option of its own, because several may start at once. Its value is the time of the start.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use crate::cluster::Cluster;
 use crate::cluster::configuration::Configuration;
 use crate::error::Result;
 use crate::keys;
 use crate::mysql::config::Config;
-use crate::mysql::server::{recovery_files, tables};
+use crate::mysql::server::dialect::{self, Family};
+use crate::mysql::server::{connect, recovery_files, tables};
 use crate::ocf::log;
 use crate::sys::clock;
+
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 fn option(resource: &str, node: &str) -> String {
     format!("{}-{node}", keys::CRASHED.name(resource))
@@ -30,6 +34,24 @@ pub(crate) fn note(cluster: &Cluster, resource: &str, config: &Config) -> Result
         "the server has crashed, so non-transactional tables such as {table} may differ from those of the other nodes"
     ));
     set(cluster, resource, &cluster.node, Some(&clock::utc_stamp()))
+}
+
+/// Called after a demotion has ended sessions. MySQL may keep the rows of such a statement without logging them, as a crash does.
+pub(crate) fn note_interrupted_write(cluster: &Cluster, resource: &str, config: &Config) {
+    let Some(table) = tables::not_crash_safe(&config.datadir).into_iter().next() else {
+        return;
+    };
+    let product = connect::local_connection(config, QUERY_TIMEOUT).and_then(|mut server| dialect::product(&mut server));
+    if product.is_ok_and(|product| product.family == Family::MariaDb) {
+        return;
+    }
+    log::warning(&format!(
+        "a write was interrupted, so non-transactional tables such as {table} may differ from those of the other nodes"
+    ));
+    // A demotion that fails would have the server killed.
+    if let Err(error) = set(cluster, resource, &cluster.node, Some(&clock::utc_stamp())) {
+        log::warning(&format!("cannot record that: {error}; run `baton verify`"));
+    }
 }
 
 /// The time for each of these nodes.

@@ -18,8 +18,15 @@ const ROUND: Duration = Duration::from_millis(50);
 /// How long an unacknowledged account statement may block the login. Waiting longer would only delay the successor.
 const BLOCKED_LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// What became of the statements that were running.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Writes {
+    Finished,
+    Interrupted,
+}
+
 /// Returns once the server accepts no more writes.
-pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<()> {
+pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<Writes> {
     let mut closer = log_in(config, deadline)?;
     let mut killer = log_in(config, deadline)?;
     closer.run_events(false)?;
@@ -27,8 +34,10 @@ pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<()> 
     let limit = deadline.remaining();
     let closing = std::thread::spawn(move || closer.make_read_only(limit));
     let grace = deadline.within(GRACE);
+    let mut writes = Writes::Finished;
     while !closing.is_finished() && !deadline.expired() {
         if grace.expired() {
+            writes = Writes::Interrupted;
             killer.end_sessions(&[session])?;
             deadline.pause(ROUND);
         } else {
@@ -39,7 +48,7 @@ pub(crate) fn make_read_only(config: &Config, deadline: Deadline) -> Result<()> 
         return Err(deadline.timeout("completion of running writes (SET GLOBAL read_only=ON)"));
     }
     match closing.join() {
-        Ok(result) => result.during("making the server read-only"),
+        Ok(result) => result.during("making the server read-only").map(|()| writes),
         Err(_) => Err(Error::State("making the server read-only: internal error".to_owned())),
     }
 }

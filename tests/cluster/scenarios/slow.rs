@@ -1,15 +1,16 @@
 //! Nodes that still answer, but slowly. sweep.rs tries more causes and degrees.
 
-use lab::Fault::PowerOff;
-use lab::family::{Words, both};
+use lab::Fault::{PowerOff, PowerOn};
+use lab::family::{Family, Words, both};
 use lab::slow::Slowness::{self, Stutter};
 
 use super::damage::{CORRUPT_PAGE, CREATE_TABLE, DROP_TABLE, HEALS_AND_KEEPS_DATA};
+use super::healing::LAST_REPAIR;
 use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
 use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test};
 use crate::script::Expect::{NewPrimary, NoFailover, PrimaryOn, Prints, Whole};
 use crate::script::Step::{
-    self, Baton, CleanUp, Cluster, Expect, Fast, FullLoad, Hit, Measure, Shell, Slow, Sql, Steps, Type, Write,
+    self, Baton, CleanUp, Cluster, Expect, Fast, FullLoad, Hit, In, Measure, Shell, Slow, Sql, Steps, Type, Write,
 };
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
@@ -53,6 +54,16 @@ const CREATE_MYISAM_TABLE: Words = both(
 /// The demotion interrupts this statement, and MyISAM keeps the rows that it has changed by then.
 const UPDATE_MYISAM_TABLE_SLOWLY: Words =
     both("$(command -v mariadb || command -v mysql) -e 'UPDATE app.m SET v = 1 + SLEEP(0.3)' >/dev/null 2>&1 &");
+/// MySQL does not log the interrupted statement, and cannot copy a MyISAM table.
+const REBUILDS_WITHOUT_THE_UNLOGGED_ROWS: &[Step] = &[
+    Expect(Prints(
+        Replica,
+        "baton status",
+        &[both("failover is unknown"), both("not clone the rows of app.m")],
+    )),
+    Sql(Replica, both("ALTER TABLE app.m ENGINE = InnoDB")),
+    Expect(Prints(Replica, LAST_REPAIR, &[both("{primary} rebuilt")])),
+];
 const IS_SEMI_SYNC: Step = Shell(
     Primary,
     both("crm_attribute --name baton-db-epoch --query --quiet | grep '\"required\":1'"),
@@ -133,9 +144,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Slow(Replica, SLOW_PRIMARY),
             Expect(Prints(Primary, "baton status", &[both("{primary} was slow too")])),
             Fast(Replica, SLOW_PRIMARY),
+            In(Family::MySql, REBUILDS_WITHOUT_THE_UNLOGGED_ROWS),
             Expect(Whole),
             Shell(Replica, both("baton verify app.m")),
             Sql(Replica, both("DROP TABLE app.m")),
+            Shell(Primary, both("rm -rf /var/lib/mysql/.baton")),
             FORGET_REACTIONS,
         ],
     },
@@ -197,6 +210,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Cluster("crm_resource --resource fence --delete-parameter docker_socket"),
             Baton(Replica, "confirm-off {sibling} --yes"),
             Cluster("crm_resource --cleanup --resource fence && stonith_admin --cleanup --history '*'"),
+            Hit(Sibling, PowerOn),
         ],
     },
     Scenario {

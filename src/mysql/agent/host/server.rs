@@ -12,6 +12,7 @@ use crate::mysql::node::{BackupNote, Database, LocalServer, Source, Store};
 use crate::mysql::records::crashes;
 use crate::mysql::server::dialect::Family;
 use crate::mysql::server::dialect::rescue::Rescue;
+use crate::mysql::server::read_only::Writes;
 use crate::mysql::server::salvage::Salvage;
 use crate::mysql::server::{
     binlog_copy, connect, daemon, datadir, disk, launch, log_files, observe, read_only, recovery_files, reserve,
@@ -113,7 +114,12 @@ impl LocalServer for Host<'_> {
         let deadline = self.context.deadline;
         let reserve = KILL_RESERVE.min(deadline.remaining() / 2);
         let patience = deadline.keeping(reserve).within(self.config.write_timeout);
-        read_only::make_read_only(self.config, patience)
+        if read_only::make_read_only(self.config, patience)? == Writes::Interrupted
+            && let Some(cluster) = &self.cluster
+        {
+            crashes::note_interrupted_write(cluster, self.instance(), self.config);
+        }
+        Ok(())
     }
 
     fn kill(&self) -> Result<()> {
