@@ -13,6 +13,7 @@ use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::take::Partial;
 use crate::mysql::backup::{BackupEntry, MirrorRequest, archive, mirror, shipping_pacer};
 use crate::mysql::records::work::{self, WorkGuard, WorkKind};
+use crate::ocf::env::Env;
 use crate::operations::backup::verify;
 use crate::output;
 use crate::sys::clock;
@@ -140,6 +141,7 @@ pub(super) fn remove_leftovers(assignment: &Assignment, directory: &Path) -> Res
 fn run_job(job: &str, resource: &Resource, watch: impl FnMut() -> Result<()>) -> Result<()> {
     let command = Command::new(format!("/proc/{}/exe", std::process::id()));
     let command = command.args(["backup", job, "--resource", &resource.id]).tied();
+    let command = command.variable("HA_SBIN_DIR", Env::from_process().sbin_dir());
     command.supervise(POLL_INTERVAL, watch).map_err(without_command)
 }
 

@@ -44,7 +44,7 @@ impl Lab {
         Lab::starting(&[N1, N2, N3], prepare)
     }
 
-    pub(crate) fn starting(nodes: &[usize], prepare: fn(Server) -> Server) -> Lab {
+    pub(crate) fn starting(nodes: &[usize], prepare: impl Fn(Server) -> Server) -> Lab {
         let (port, relays) = ways(&ADDRESSES);
         let instance = unique("db");
         let node = |index: usize| {
@@ -184,8 +184,13 @@ impl Lab {
         write(self.password_file(node), password, 0o600);
     }
 
+    /// A file of the stand-ins for Pacemaker's tools.
+    pub(crate) fn cluster_file(&self, path: &str) -> std::path::PathBuf {
+        self.directory.path().join("cluster").join(path)
+    }
+
     fn told(&self, path: &str) -> Option<String> {
-        std::fs::read_to_string(self.directory.path().join("cluster").join(path)).ok()
+        std::fs::read_to_string(self.cluster_file(path)).ok()
     }
 
     pub(crate) fn attribute(&self, node: usize, name: &str) -> Option<String> {
@@ -210,8 +215,8 @@ impl Lab {
 
     /// Sets an option of the cluster, as an operator does.
     pub(crate) fn set_option(&self, name: &str, value: &str) {
-        let file = format!("cluster/option-baton-{}-{name}", self.server(N1).instance);
-        write(self.directory.path().join(file), value, 0o644);
+        let file = format!("option-baton-{}-{name}", self.server(N1).instance);
+        write(self.cluster_file(&file), value, 0o644);
     }
 
     /// A file that the agent of this node keeps in its directory under /var/lib.

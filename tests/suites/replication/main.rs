@@ -1,4 +1,4 @@
-//! ocf:baton:mysql with three real servers that replicate: elections, divergence, and what stops replication.
+//! ocf:baton:mysql with three real servers that replicate: elections, divergence, what stops replication, and backups.
 //!
 //! Each test has its own servers, on one port of three loopback addresses, and is their Pacemaker: it calls the actions
 //! and notifications of a transition in Pacemaker's order. Needs root and the Debian package mariadb-server;
@@ -10,6 +10,7 @@
     reason = "helpers of tests may panic and start programs"
 )]
 
+mod commands;
 mod cost;
 mod lab;
 mod load;
@@ -22,6 +23,7 @@ mod transition;
 
 mod accounts;
 mod ackers;
+mod backups;
 mod broken;
 mod dead_ends;
 mod decisions;
@@ -45,3 +47,4 @@ mod statements;
 mod switchover;
 mod tail;
 mod upgrade;
+mod verified;

@@ -12,7 +12,7 @@ impl Lab {
         Lab::pair_of(|server| server)
     }
 
-    pub(crate) fn pair_of(prepare: fn(Server) -> Server) -> Lab {
+    pub(crate) fn pair_of(prepare: impl Fn(Server) -> Server) -> Lab {
         let lab = Lab::starting(&[N1, N2], prepare);
         lab.transition().promote(N1).carry_out();
         lab.write_rows(2..=5);

@@ -12,7 +12,7 @@ use support::family::{family, is_mysql};
 use support::server::{SOON, Server, copy, free_port, shell, state};
 use support::{check, eventually, write};
 
-use crate::mount::Mount;
+use support::mount::Mount;
 
 /// What an action may take beyond its own bound, on a machine that tests share.
 const SLACK: Duration = Duration::from_millis(1500);

@@ -17,7 +17,6 @@ mod cost;
 mod crashes;
 mod faults;
 mod hooks;
-mod mount;
 mod ocft;
 mod others;
 mod production;

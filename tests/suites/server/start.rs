@@ -9,7 +9,7 @@ use support::family::family;
 use support::server::{SOON, Server, copy, shell};
 use support::{eventually, program, write};
 
-use crate::mount::Mount;
+use support::mount::Mount;
 
 /// Moves a directory's content to a file system that has no room left.
 fn full(directory: PathBuf) -> Mount {

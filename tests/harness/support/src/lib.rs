@@ -11,6 +11,7 @@
 pub mod bench;
 pub mod cloud_api;
 pub mod family;
+pub mod mount;
 mod process;
 pub mod server;
 mod typed;

@@ -154,20 +154,29 @@ impl Server {
         self.try_connect("root", None).unwrap()
     }
 
+    /// A session whose statements may take minutes.
+    pub fn patient_root(&self) -> Conn {
+        let options = self.login("root", None).read_timeout(Some(scaled(10 * SOON)));
+        Conn::new(options).unwrap()
+    }
+
     pub fn app(&self) -> Conn {
         self.try_connect("app", Some("app")).unwrap()
     }
 
     pub fn try_connect(&self, user: &str, password: Option<&str>) -> mysql::Result<Conn> {
-        let options = OptsBuilder::new()
+        Conn::new(self.login(user, password))
+    }
+
+    fn login(&self, user: &str, password: Option<&str>) -> OptsBuilder {
+        OptsBuilder::new()
             .socket(Some(self.path("socket").to_str().unwrap()))
             .user(Some(user))
             .pass(password)
             .db_name((user == "app").then_some("app"))
             .prefer_socket(false)
             .read_timeout(Some(scaled(SOON)))
-            .stmt_cache_size(Some(0));
-        Conn::new(options)
+            .stmt_cache_size(Some(0))
     }
 
     /// One value, read by the administrator.

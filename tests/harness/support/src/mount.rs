@@ -3,20 +3,20 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use support::server::shell;
+use crate::server::shell;
 
 /// What is mounted here goes with the test.
-pub(crate) struct Mount(PathBuf);
+pub struct Mount(PathBuf);
 
 impl Mount {
     /// `options` as mount(8) takes them, before the directory.
-    pub(crate) fn at(directory: PathBuf, options: &[&str]) -> Mount {
+    pub fn at(directory: PathBuf, options: &[&str]) -> Mount {
         let mount = Mount(directory);
         mount.change(options);
         mount
     }
 
-    pub(crate) fn change(&self, options: &[&str]) {
+    pub fn change(&self, options: &[&str]) {
         let directory = self.0.to_str().unwrap();
         let words: Vec<&str> = options.iter().copied().chain([directory]).collect();
         shell("mount", &words);
