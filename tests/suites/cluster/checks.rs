@@ -1,4 +1,4 @@
-//! Tests of the test: what it measures and accuses by must itself be right.
+//! Unit tests of the harness: its measurements and its checks must be right too.
 
 use std::time::{Duration, Instant};
 
@@ -11,32 +11,25 @@ use crate::baseline;
 use crate::scenarios;
 use crate::witness::{Sample, moments_with_two};
 
-pub(crate) type Check = (&'static str, fn() -> bool);
+/// This program has its own test harness, which finds no `#[test]`.
+macro_rules! by_name {
+    ($($test:ident,)*) => {
+        &[$((stringify!($test), $test)),*]
+    };
+}
 
-pub(crate) const CHECKS: &[Check] = &[
-    (
-        "a_gap_lies_between_two_acknowledgements",
-        a_gap_lies_between_two_acknowledgements,
-    ),
-    ("a_gap_may_last_to_the_end", a_gap_may_last_to_the_end),
-    ("two_writable_servers_are_found", two_writable_servers_are_found),
-    ("nobody_is_accused_without_proof", nobody_is_accused_without_proof),
-    ("a_log_line_becomes_an_entry", a_log_line_becomes_an_entry),
-    ("a_withdrawn_score_is_one_phrase", a_withdrawn_score_is_one_phrase),
-    ("the_state_of_the_cluster_is_read", the_state_of_the_cluster_is_read),
-    ("exit_reasons_are_found_in_a_log", exit_reasons_are_found_in_a_log),
-    (
-        "every_scenario_has_a_name_of_its_own",
-        every_scenario_has_a_name_of_its_own,
-    ),
-    (
-        "scenarios_on_two_nodes_need_no_third",
-        scenarios_on_two_nodes_need_no_third,
-    ),
-    (
-        "only_a_changed_setting_changes_the_baseline",
-        only_a_changed_setting_changes_the_baseline,
-    ),
+pub(crate) const CHECKS: &[(&str, fn())] = by_name![
+    a_gap_lies_between_two_acknowledgements,
+    a_gap_may_last_to_the_end,
+    two_writable_servers_are_found,
+    nobody_is_accused_without_proof,
+    a_log_line_becomes_an_entry,
+    a_withdrawn_score_is_one_phrase,
+    the_state_of_the_cluster_is_read,
+    exit_reasons_are_found_in_a_log,
+    every_scenario_has_a_name_of_its_own,
+    scenarios_on_two_nodes_need_no_third,
+    only_a_changed_setting_changes_the_baseline,
 ];
 
 fn nodes() -> [Node; 3] {
@@ -52,20 +45,21 @@ fn acknowledged(began: Instant, at: &[u64]) -> Vec<Instant> {
     at.iter().map(|at| millis(began, *at)).collect()
 }
 
-fn a_gap_lies_between_two_acknowledgements() -> bool {
+fn a_gap_lies_between_two_acknowledgements() {
     let began = Instant::now();
     let acknowledged = acknowledged(began, &[0, 500, 510, 710, 720]);
     let gap = |injected, end| longest_gap(&acknowledged, millis(began, injected), millis(began, end));
     let length = |injected, end| gap(injected, end).map(|gap| gap.length().as_millis());
     // What was before the fault does not count; a gap that the fault found open does.
-    length(505, 730) == Some(200) && length(100, 730) == Some(500)
+    assert_eq!(length(505, 730), Some(200));
+    assert_eq!(length(100, 730), Some(500));
 }
 
-fn a_gap_may_last_to_the_end() -> bool {
+fn a_gap_may_last_to_the_end() {
     let began = Instant::now();
     let acknowledged = acknowledged(began, &[0, 10, 20]);
     let gap = longest_gap(&acknowledged, millis(began, 15), millis(began, 900));
-    gap.is_some_and(|gap| gap.length() == Duration::from_millis(880))
+    assert_eq!(gap.map(|gap| gap.length()), Some(Duration::from_millis(880)));
 }
 
 /// Answers at these times, 2 ms after their questions.
@@ -79,7 +73,7 @@ fn samples(began: Instant, writable: bool, session: u32, at: &[u64]) -> Vec<Samp
     at.iter().map(one).collect()
 }
 
-fn two_writable_servers_are_found() -> bool {
+fn two_writable_servers_are_found() {
     let began = Instant::now();
     let [one, other, _] = nodes();
     let all = [
@@ -87,25 +81,27 @@ fn two_writable_servers_are_found() -> bool {
         (other, samples(began, true, 1, &[10, 30, 1010])),
     ];
     // From 10 to 40 and at 1010.
-    moments_with_two(&all) == 2
+    assert_eq!(moments_with_two(&all), 2);
 }
 
-fn nobody_is_accused_without_proof() -> bool {
+fn nobody_is_accused_without_proof() {
     let began = Instant::now();
     let [one, other, _] = nodes();
-    let never = |first: Vec<Sample>, second: Vec<Sample>| moments_with_two(&[(one, first), (other, second)]) == 0;
-    let between = || samples(began, true, 1, &[10]);
     let mut reconnected = samples(began, true, 1, &[0]);
     reconnected.extend(samples(began, true, 2, &[20]));
-    // One after the other; closed; a connection was lost in between; too far apart; at the same time as an answer.
-    never(samples(began, true, 1, &[0, 5]), between())
-        && never(samples(began, false, 1, &[0, 20]), between())
-        && never(reconnected, between())
-        && never(samples(began, true, 1, &[0, 500]), between())
-        && never(samples(began, true, 1, &[9, 29]), between())
+    for (case, first) in [
+        ("one after the other", samples(began, true, 1, &[0, 5])),
+        ("read-only", samples(began, false, 1, &[0, 20])),
+        ("a lost connection in between", reconnected),
+        ("too far apart", samples(began, true, 1, &[0, 500])),
+        ("during an answer", samples(began, true, 1, &[9, 29])),
+    ] {
+        let between = samples(began, true, 1, &[10]);
+        assert_eq!(moments_with_two(&[(one, first), (other, between)]), 0, "{case}");
+    }
 }
 
-fn a_log_line_becomes_an_entry() -> bool {
+fn a_log_line_becomes_an_entry() {
     let [node, ..] = nodes();
     let line = "Nov 21 09:49:54.530 n1 pacemaker-controld  [125] (log_executor_event) \tnotice: Result of demote \
                 operation for db on n1: OK | graph action confirmed; call=31 key=db_demote_0 rc=0";
@@ -113,21 +109,21 @@ fn a_log_line_becomes_an_entry() -> bool {
                    operation for db on n1: OK | graph action confirmed; call=31 key=db_monitor_2000 rc=0";
     let unstamped = "no stamp: Result of demote operation for db on n1: OK";
     let day = time::macros::datetime!(2026-11-21 13:45:22 UTC);
-    let [mark] = &timeline::read(&[line, healthy, unstamped].join("\n"), node, day)[..] else {
-        return false;
-    };
-    mark.at == time::macros::datetime!(2026-11-21 09:49:54.530 UTC)
-        && (mark.phase, mark.what.as_str()) == ("demoted", "OK")
+    let entries = timeline::read(&[line, healthy, unstamped].join("\n"), node, day);
+    assert_eq!(entries.len(), 1);
+    assert_eq!(entries[0].at, time::macros::datetime!(2026-11-21 09:49:54.530 UTC));
+    assert_eq!((entries[0].phase, entries[0].what.as_str()), ("demoted", "OK"));
 }
 
-fn a_withdrawn_score_is_one_phrase() -> bool {
+fn a_withdrawn_score_is_one_phrase() {
     let line =
         "Nov 21 09:49:54.530 baton-mysql(db)[7]: WARNING: the server is gone: this node's promotion score is withdrawn";
     let marks = timeline::read(line, Node::FIRST, time::macros::datetime!(2026-11-21 13:45:22 UTC));
-    matches!(&marks[..], [mark] if mark.what == "the server is gone")
+    let phrases: Vec<&str> = marks.iter().map(|mark| mark.what.as_str()).collect();
+    assert_eq!(phrases, ["the server is gone"]);
 }
 
-fn the_state_of_the_cluster_is_read() -> bool {
+fn the_state_of_the_cluster_is_read() {
     let xml = r#"<pacemaker-result><nodes>
         <node name="n1" online="true" pending="false"/><node name="n2" online="true" pending="true"/></nodes>
         <resources><resource id="db-ip" role="Started"><node name="n1"/></resource>
@@ -140,16 +136,16 @@ fn the_state_of_the_cluster_is_read() -> bool {
         <failures><failure op_key="db_monitor_1000" node="n3" exitreason="held"/></failures></pacemaker-result>"#;
     let [one, _, three] = nodes();
     let view = View::parse(xml).unwrap_or_default();
-    view.online == [one]
-        && view.promoted == [one]
-        && view.unpromoted == [three]
-        && view.address == [one]
-        && view.monitored == [one]
-        && view.failures.len() == 1
-        && view.failures[0].to_string() == "db_monitor_1000 on n3: held"
+    assert_eq!(view.online, [one]);
+    assert_eq!(view.promoted, [one]);
+    assert_eq!(view.unpromoted, [three]);
+    assert_eq!(view.address, [one]);
+    assert_eq!(view.monitored, [one]);
+    let failures: Vec<String> = view.failures.iter().map(ToString::to_string).collect();
+    assert_eq!(failures, ["db_monitor_1000 on n3: held"]);
 }
 
-fn exit_reasons_are_found_in_a_log() -> bool {
+fn exit_reasons_are_found_in_a_log() {
     let mark = Mark {
         instant: Instant::now(),
         day_time: time::macros::datetime!(2026-11-21 13:45:22 UTC),
@@ -161,28 +157,30 @@ fn exit_reasons_are_found_in_a_log() -> bool {
         )
     };
     let log = line("13:45:21.948", "before") + &line("13:45:23.948", "the server is full") + "another line\n";
-    timeline::exit_reasons(&log, mark) == ["the server is full"]
+    assert_eq!(timeline::exit_reasons(&log, mark), ["the server is full"]);
 }
 
-fn every_scenario_has_a_name_of_its_own() -> bool {
+fn every_scenario_has_a_name_of_its_own() {
     let plain = |name: &str| {
         name.chars()
             .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
     };
-    let names: Vec<&str> = scenarios::all().map(|scenario| scenario.name).collect();
-    let different: std::collections::BTreeSet<&str> = names.iter().copied().collect();
-    different.len() == names.len() && names.iter().all(|name| plain(name))
+    let mut names = std::collections::BTreeSet::new();
+    for scenario in scenarios::all() {
+        assert!(plain(scenario.name), "{} has other characters", scenario.name);
+        assert!(names.insert(scenario.name), "{} exists twice", scenario.name);
+    }
 }
 
-fn scenarios_on_two_nodes_need_no_third() -> bool {
-    let on_two = scenarios::all().filter(|scenario| scenario.runs.iter().any(|(_, shape)| shape.nodes == 2));
-    let scripts: Vec<String> = on_two
-        .map(|scenario| format!("{:?}", scenario.script).to_lowercase())
-        .collect();
-    !scripts.is_empty() && scripts.iter().all(|script| !script.contains("sibling"))
+fn scenarios_on_two_nodes_need_no_third() {
+    for scenario in scenarios::all() {
+        let is_on_two = scenario.runs.iter().any(|(_, shape)| shape.nodes == 2);
+        let script = format!("{:?}", scenario.script).to_lowercase();
+        assert!(!(is_on_two && script.contains("sibling")), "{}", scenario.name);
+    }
 }
 
-fn only_a_changed_setting_changes_the_baseline() -> bool {
+fn only_a_changed_setting_changes_the_baseline() {
     let with = |pairs: &str| {
         let xml = format!(r#"<configuration><primitive id="db">{pairs}</primitive></configuration>"#);
         baseline::configuration(&xml).unwrap_or_default()
@@ -192,8 +190,11 @@ fn only_a_changed_setting_changes_the_baseline() -> bool {
             r#"<instance_attributes id="{id}"><nvpair id="{id}-1" name="{name}" value="{value}"/></instance_attributes>"#
         ))
     };
-    set("a", "max_lag", "1") == set("b", "max_lag", "1")
-        && set("a", "max_lag", "1") != set("a", "max_lag", "2")
-        && set("a", "max_lag", "1") != with("")
-        && set("a", "baton-db-epoch", "1") == with(r#"<meta_attributes id="empty"/>"#)
+    assert_eq!(set("a", "max_lag", "1"), set("b", "max_lag", "1"));
+    assert_ne!(set("a", "max_lag", "1"), set("a", "max_lag", "2"));
+    assert_ne!(set("a", "max_lag", "1"), with(""));
+    assert_eq!(
+        set("a", "baton-db-epoch", "1"),
+        with(r#"<meta_attributes id="empty"/>"#)
+    );
 }

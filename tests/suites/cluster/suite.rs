@@ -14,12 +14,14 @@ use crate::{by_example, production, restores, upgrades};
 
 pub(crate) fn run() -> ExitCode {
     let mut tests = Vec::new();
-    for (name, check) in CHECKS {
-        let run = move || check().then_some(()).ok_or_else(|| "it does not hold".into());
-        tests.push(Trial::test(format!("harness::{name}"), run));
+    for &(name, check) in CHECKS {
+        tests.push(Trial::test(format!("harness::{name}"), move || {
+            check();
+            Ok(())
+        }));
     }
     for scenario in scenarios::all() {
-        for &(tier, shape) in scenario.runs {
+        for &(tier, shape) in scenario.runs.iter().filter(|(tier, _)| *tier != Tier::Soak) {
             let name = format!("{shape}::{}", scenario.name);
             tests.push(trial(name, tier, move |name| on_shared_cluster(name, shape, scenario)));
         }
@@ -29,16 +31,32 @@ pub(crate) fn run() -> ExitCode {
     tests.push(trial("crm_examples".to_owned(), Tier::Test, move |name| {
         in_own_lab(name, three(Flavour::Trixie), by_example::run)
     }));
-    for shape in [Flavour::Trixie, Flavour::Sid].map(three) {
-        for release in upgrades::RELEASES {
-            let name = format!("upgrade::{shape}::from_{}", release.commit);
-            tests.push(trial(name, Tier::Release, move |name| {
-                in_own_lab(name, shape, |screen, lab| release.upgrade(screen, lab))
-            }));
-        }
+    tests.extend(from_earlier_releases());
+    tests.push(trial(
+        "upgrade::mysql_8_0_to_8_4".to_owned(),
+        Tier::Release,
+        move |name| in_own_lab(name, three(Flavour::MySql80), upgrades::to_mysql_8_4),
+    ));
+    libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
+}
+
+/// The formats are the same on both servers, so the early releases take turns. Backups differ, so those with backups get both.
+fn from_earlier_releases() -> Vec<Trial> {
+    let mut tests = Vec::new();
+    for release in upgrades::RELEASES {
+        let shape = Shape::new(release.flavour, 3);
+        let name = format!("upgrade::{shape}::from_{}", release.commit);
+        tests.push(trial(name, Tier::Release, move |name| {
+            in_own_lab(name, shape, |screen, lab| release.upgrade(screen, lab))
+        }));
     }
-    for flavour in [Flavour::Trixie, Flavour::Sid] {
-        let pair = Shape::new(flavour, 2);
+    for shape in [Shape::new(Flavour::Sid, 2), Shape::dual_primary(Flavour::Trixie)] {
+        let name = format!("upgrade::{shape}::from_{}", upgrades::VERSION_0_1);
+        tests.push(trial(name, Tier::Release, move |name| {
+            in_own_lab(name, shape, upgrades::from_0_1)
+        }));
+    }
+    for pair in [Flavour::Trixie, Flavour::Sid].map(|flavour| Shape::new(flavour, 2)) {
         for commit in upgrades::VERSIONS_WITH_BACKUPS {
             let name = format!("upgrade::{pair}::from_{commit}");
             tests.push(trial(name, Tier::Release, move |name| {
@@ -47,19 +65,8 @@ pub(crate) fn run() -> ExitCode {
                 })
             }));
         }
-        for shape in [pair, Shape::dual_primary(flavour)] {
-            let name = format!("upgrade::{shape}::from_{}", upgrades::VERSION_0_1);
-            tests.push(trial(name, Tier::Release, move |name| {
-                in_own_lab(name, shape, upgrades::from_0_1)
-            }));
-        }
     }
-    tests.push(trial(
-        "upgrade::mysql_8_0_to_8_4".to_owned(),
-        Tier::Release,
-        move |name| in_own_lab(name, three(Flavour::MySql80), upgrades::to_mysql_8_4),
-    ));
-    libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
+    tests
 }
 
 fn under_production_workload() -> Vec<Trial> {

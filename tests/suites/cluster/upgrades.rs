@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use lab::screen::Screen;
-use lab::{Lab, Node, Result};
+use lab::{Flavour, Lab, Node, Result};
 
 use crate::fixture::Fixture;
 use crate::scenarios;
@@ -23,16 +23,19 @@ const OLD_SETTINGS: &str = "sed --in-place 's/^.*_parallel_.*$/sync_relay_log = 
 
 pub(crate) struct Release {
     pub(crate) commit: &'static str,
+    pub(crate) flavour: Flavour,
     scenarios: &'static [&'static str],
 }
 
 pub(crate) const RELEASES: &[Release] = &[
     Release {
         commit: "637981d",
+        flavour: Flavour::Sid,
         scenarios: &["upgrade-node-by-node"],
     },
     Release {
         commit: "962509e",
+        flavour: Flavour::Trixie,
         scenarios: &["upgrade-node-by-node", "failover-to-new-build", "failover-to-old-build"],
     },
 ];

@@ -47,16 +47,19 @@ fn every_listed_topic_exists() {
     let listed = column(3);
     let mut arguments = vec!["pattern"];
     arguments.extend(listed.iter().map(String::as_str));
-    assert!(topics(&arguments).contains("|::nightly-backup$|"));
+    assert!(topics(&arguments).contains("|::table-restored$|"));
 }
 
 #[test]
 fn a_change_affects_the_topics_of_its_longest_path_and_an_unknown_one_affects_all() {
-    assert_eq!(topics(&["of", "src/mysql/verify/mod.rs"]), "dual_primary verify ");
+    assert_eq!(
+        topics(&["of", "src/mysql/verify/mod.rs"]),
+        "dual_primary servers verify "
+    );
     assert_eq!(topics(&["of", "src/mysql/mod.rs"]), "all ");
     assert_eq!(topics(&["of", "vagrant/lab"]), "all ");
     assert_eq!(topics(&["of", "CHANGELOG.md"]), "");
-    // restore.rs includes that script too.
-    let script = "tests/suites/cluster/scenarios/backup.sh";
-    assert_eq!(topics(&["of", script]), "backup restore ");
+    // slow.rs uses steps of that file too.
+    let scenarios = "tests/suites/cluster/scenarios/damage.rs";
+    assert_eq!(topics(&["of", scenarios]), "damage slow ");
 }

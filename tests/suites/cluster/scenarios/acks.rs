@@ -6,7 +6,7 @@ use lab::family::{Words, both};
 use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
 use super::{
     DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_0,
-    MYSQL_8_4, MYSQL_9, Scenario, release, test,
+    MYSQL_8_4, MYSQL_9, Scenario, release, soak, test,
 };
 use crate::script::Expect::{APrimary, NoFailover, Prints, Silence, Whole};
 use crate::script::Step::{self, Baton, Expect, Hit, Shell, Sql, Write};
@@ -36,7 +36,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "replication-port-blocked",
         story: "a firewall drops port 3306 between the nodes, and clients retry: the primary continues alone",
-        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             Shell(Replica, BLOCK_PORT),
@@ -58,7 +58,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             test(MARIADB, 2),
             test(MYSQL_9, 2),
             release(MYSQL_8_0, 2),
-            release(MYSQL_8_4, 3),
+            soak(MYSQL_8_4, 3),
             release(DEBIAN_12, 2),
         ],
         bound: 10,
@@ -79,7 +79,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "only-replica-frozen",
         story: "SIGSTOP to the server of the only replica: the primary continues before Pacemaker restarts it",
-        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 3,
         script: &[
             FORGET_STALLS,
@@ -91,7 +91,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "only-replica-restarted",
         story: "the only replica goes into standby and comes back: no commit waits for it",
-        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 1,
         script: &[
             FORGET_STALLS,
@@ -125,7 +125,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // Until Corosync has formed a new membership, the others might follow another primary: this one must not go on alone.
         name: "last-replica-lost",
         story: "the last replica loses power: commits wait until Corosync has noticed, then the primary goes on alone",
-        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
+        runs: &[soak(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 10,
         script: &[
             FENCED_NODES_STAY_OFF,

@@ -3,9 +3,7 @@
 use lab::Fault::{Kill, PowerOff, PowerOn};
 use lab::family::{Family, Words, both};
 
-use super::{
-    DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_0, MYSQL_8_4, Scenario, release, test,
-};
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Nobody, Prints, Says, Shows, Whole};
 use crate::script::Step::{self, Cluster, Expect, Hit, In, Leave, Measure, Session, Shell, Sql, Write};
 use crate::script::Who::{self, Primary, Replica, Sibling, Successor};
@@ -65,7 +63,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "applier-stopped-backlog",
         story: "the primary loses power while a replica has not executed what it received",
-        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
+        runs: &[soak(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 16,
         script: &[
             stop_applier(Replica),
@@ -92,12 +90,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // A clean-up makes Pacemaker forget, and the agent says it again.
         name: "duplicate-key-repaired",
         story: "a replica stops at a row that somebody wrote there, which stays visible until one command mends it",
-        runs: &[
-            test(MARIADB, 2),
-            release(MYSQL_8_4, 3),
-            release(MYSQL_8_0, 2),
-            release(DEBIAN_12, 2),
-        ],
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2), soak(MYSQL_8_4, 3)],
         bound: 1,
         script: &[
             CLASH[0],
@@ -143,7 +136,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // The last write may be on the broken replica alone: then it is the primary that must come back.
         name: "applier-broken",
         story: "the primary loses power while a replica cannot execute what it received",
-        runs: &[release(MARIADB, 3)],
+        runs: &[soak(MARIADB, 3)],
         bound: 25,
         script: &[
             CLASH[0],
@@ -187,7 +180,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // good as promoting the other one, as long as nothing is lost.
         name: "replica-crashed-with-primary",
         story: "a replica's server is killed when the primary loses power",
-        runs: &[release(MARIADB, 3)],
+        runs: &[soak(MARIADB, 3)],
         bound: 35,
         script: &[Hit(Primary, PowerOff), Hit(Replica, Kill), Expect(APrimary)],
     },

@@ -1,4 +1,6 @@
-//! `baton backup` and `baton restore`. backup.sh has the commands.
+//! `baton backup` and `baton restore` across nodes and failovers. backup.sh has the commands.
+//!
+//! tests/suites/replication/backups has the tests that need no cluster.
 
 use lab::Fault::Kill;
 use lab::family::{Family, both};
@@ -6,10 +8,7 @@ use lab::slow::Slowness;
 
 use super::healing::{CRASH_AND_REJOIN, LAST_REPAIR};
 use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
-use super::{
-    DEBIAN_12, EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, dual_primary, release,
-    test,
-};
+use super::{LATE_FALLBACK, MARIADB, MYSQL_9, Scenario, dual_primary, release, soak, test};
 use crate::script::Expect::{CaughtUp, NewPrimary, PrimaryOn, Prints, Whole};
 use crate::script::Step::{self, Baton, CleanUp, Expect, Fast, FullLoad, Hit, Pause, Resume, Shell, Slow, Write};
 use crate::script::Who::{Primary, Replica, Successor};
@@ -26,15 +25,8 @@ const CAPPED_DISK: Slowness = Slowness::DiskRate(25);
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "dropped-table-restored",
-        story: "a backup, two crashes that leave uncommitted transactions and rebuilt nodes, a DROP TABLE, and two commands",
-        runs: &[
-            // In CI, the production test restores after a crash on both servers.
-            release(MYSQL_9, 2),
-            release(MARIADB, 2),
-            release(MYSQL_8_4, 3),
-            release(MYSQL_8_0, 2),
-            release(DEBIAN_12, 2),
-        ],
+        story: "a backup, a crash with uncommitted transactions, an immediate failback, a second crash, a DROP TABLE, and two commands",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 5,
         script: &[
             CleanUp,
@@ -45,7 +37,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Pause,
             CRASH_AND_REJOIN[0],
             CRASH_AND_REJOIN[1],
-            Resume,
             // MySQL rolls the schema change back.
             Step::In(
                 Family::MariaDb,
@@ -64,6 +55,12 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                      $(command -v mariadb-binlog || command -v mysqlbinlog) $log; done | grep -c 'TABLE app.never' | grep -vx '[01]'",
                 ),
             ),
+            // Its successor has committed nothing, so the rebuilt node uses the GTIDs of its uncommitted transactions again.
+            Baton(Primary, "switchover {primary} --yes"),
+            Expect(PrimaryOn(Primary)),
+            Expect(Whole),
+            Resume,
+            Write(1),
             CRASH_AND_REJOIN[0],
             CRASH_AND_REJOIN[1],
             Pause,
@@ -75,30 +72,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 &[both("min ago, on n"), both("Archived:"), both("exit status 0")],
             )),
             step!(Successor, "stop_backups"),
-        ],
-    },
-    Scenario {
-        name: "restored-after-failback",
-        story: "a rebuilt node is promoted again before another one has committed anything, and its next transactions are restored",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
-        bound: 5,
-        script: &[
-            CleanUp,
-            LATE_FALLBACK,
-            SET_UP,
-            Pause,
-            CRASH_AND_REJOIN[0],
-            CRASH_AND_REJOIN[1],
-            Baton(Primary, "switchover {primary} --yes"),
-            Expect(PrimaryOn(Primary)),
-            EARLY_FALLBACK,
-            Expect(Whole),
-            Resume,
-            Write(1),
-            Pause,
-            step!(Primary, "drop_and_restore"),
-            Resume,
-            step!(Primary, "stop_backups"),
         ],
     },
     Scenario {
@@ -123,7 +96,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "own-work-on-capped-disk",
         story: "the primary's disk is capped at 25 MiB/s; status shows a backup, its copy, a restore and a rebuild, and nothing moves",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 5,
         script: &[
             CleanUp,
@@ -144,30 +117,33 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
-        name: "nightly-backup",
-        story: "a backup is taken at the chosen time, and an old one is deleted once a newer one covers the retention period",
-        runs: &[release(MARIADB, 2)],
-        bound: 5,
-        script: &[
-            CleanUp,
-            step!(Replica, "back_up_nightly {primary}"),
-            step!(Primary, "stop_backups"),
-        ],
-    },
-    Scenario {
         name: "backup-in-trouble",
-        story: "a restore to a time, and backups with a full disk, a late replica, an interruption, a damaged file and a gap",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        story: "the replica's disk is too small for a backup, and later the replica becomes healthy only after the command has started",
+        runs: &[release(MARIADB, 2)],
         bound: 5,
         script: &[
             CleanUp,
             step!(Primary, "survive_full_disk {replica}"),
             step!(Primary, "set_up_before_replica_is_healthy {replica}"),
-            step!(Primary, "change_and_restore_by_time"),
-            Expect(CaughtUp(Replica)),
-            step!(Replica, "survive_trouble"),
-            Expect(Whole),
             step!(Primary, "stop_backups"),
         ],
+    },
+    Scenario {
+        name: "table-restored",
+        story: "the replica takes a backup, and a restore that is typed there continues on the primary",
+        runs: &[test(MYSQL_9, 2)],
+        bound: 5,
+        script: &[
+            CleanUp,
+            SET_UP,
+            step!(Primary, "restore_from_replica {replica}; stop_backups"),
+        ],
+    },
+    Scenario {
+        name: "rebuild-from-busy-replica",
+        story: "a node is rebuilt from a replica whose parallel applier is busy",
+        runs: &[test(MARIADB, 3)],
+        bound: 5,
+        script: &[step!(Primary, "rebuild_from_busy_replica {replica} {sibling}")],
     },
 ];

@@ -63,108 +63,19 @@ restore_during_role_changes() {
     drop_and_restore
 }
 
-# On the primary: 20 MB in one statement, and a DELETE among other changes.
-change_and_restore_by_time() {
-    sql "CREATE DATABASE shop; USE shop; CREATE TABLE digits (d INT); INSERT INTO digits VALUES (0),(1),(2),(3),(4),(5),(6),(7),(8),(9);
-        CREATE TABLE notes (id INT AUTO_INCREMENT PRIMARY KEY, note BLOB);
-        INSERT INTO notes (note) SELECT REPEAT(0x00ff27, 700) FROM digits a, digits b, digits c, digits d;
-        CREATE USER later@localhost IDENTIFIED BY 'Added-after-the-backup-1'; CREATE TABLE timed (id INT PRIMARY KEY);
-        SET timestamp = UNIX_TIMESTAMP() + 86400; INSERT INTO timed VALUES (1); SET timestamp = DEFAULT;
-        INSERT INTO timed VALUES (2); DO SLEEP(1)"
-    moment=$(TZ=Asia/Tokyo date '+%F %T %:z')
-    sql 'DELETE FROM shop.notes WHERE id > 10'
-    seq --format "UPDATE shop.notes SET note = '%g' WHERE id = 1;" 30 | "$client"
-    case $client in
-        mariadb) statement='DELETE FROM shop.notes' ;;
-        mysql) statement=DELETE ;;
-    esac
-    baton restore --list shop.notes | grep "kB of rows) $statement"
-    baton restore --until "$moment" >/tmp/restore
-    tr '\n' ' ' </tmp/restore | grep -F "just before $(date --date "$moment" '+%F %T %:z')"
-    test "$(ask_scratch /tmp/restore 'SELECT SUM(note = REPEAT(0x00ff27, 700)) FROM shop.notes')" = 10000
-    test "$(ask_scratch /tmp/restore 'SELECT COUNT(*) FROM shop.timed')" = 2
-    refused 'baton restore --remove' baton restore --until now
-    on_scratch_node /tmp/restore 'baton restore --remove'
-    refused 'before the oldest backup' baton restore --until '2 days ago'
-    refused 'is not in the archive' baton restore --until tomorrow
-    sql 'DROP DATABASE shop; DROP USER later@localhost'
-}
-
-# On the node with the backup.
-survive_trouble() {
-    refused 'is in the data directory' baton restore --until latest --into /var/lib/mysql/copy
-    refused 'is not empty' baton restore --until latest --into /etc
-    mkdir /mnt/tiny
-    mount --types tmpfs --options size=8m,mode=755 tmpfs /mnt/tiny
-    refused 'too full' baton restore --until latest --into /mnt/tiny/scratch
-    test -z "$(ls /mnt/tiny)"
-    umount /mnt/tiny
-    rmdir /mnt/tiny
-
-    baton restore --until latest &
-    until pgrep --euid mysql --full -- --init-file=/run/baton-scratch; do sleep 0.05; done
-    kill -KILL $!
-    while pgrep --euid mysql --full -- --socket=/run/baton-scratch; do sleep 0.1; done
-    baton restore --until latest
-    printf '[mysqld]\ndatadir=%s/data\n' "$directory/scratch-$(crm_node --name)" >/etc/mysql/zz.cnf
-    echo '!include /etc/mysql/zz.cnf' >>/etc/mysql/my.cnf
-    refused 'is the data directory of another server' baton restore --remove
-    sed --in-place --follow-symlinks /zz.cnf/d /etc/mysql/my.cnf
-    rm /etc/mysql/zz.cnf
-    baton restore --remove
-
-    # Each interruption of the service begins a new file.
-    for name in first second; do
-        sql_on_primary "CREATE DATABASE $name; DROP DATABASE $name"
-        baton restore --list $name >/dev/null
-        systemctl kill --signal KILL baton-maintenance
+# On the primary; REPLICA.
+restore_from_replica() {
+    sql 'CREATE DATABASE shop; CREATE TABLE shop.items (id INT PRIMARY KEY); INSERT INTO shop.items VALUES (1), (2);
+        DELETE FROM shop.items WHERE id = 2'
+    gtid=$(baton restore --list shop.items | awk '/^20/ { gtid = $4 } END { print gtid }')
+    restore="baton restore --until $gtid --table shop.items --yes --json"
+    ssh "$1" "$restore --dry-run" | grep '"changed": false'
+    test "$(sql 'SELECT COUNT(*) FROM shop.items')" = 1
+    ssh "$1" "$restore" | grep '"changed": true'
+    test "$(sql 'SELECT COUNT(*) FROM shop.items')" = 2
+    for schema in $(sql "SHOW DATABASES LIKE 'shop%'"); do
+        sql "DROP DATABASE $schema"
     done
-    sql_on_primary 'CREATE DATABASE third; DROP DATABASE third'
-    baton restore --list third >/dev/null
-    cp --archive $directory /srv/backups/copy
-    file=$(grep --files-with-matches 'DATABASE second' /srv/backups/copy/db/*/binlog/*.bin)
-    printf damage | dd of="$file" bs=1 seek=400 conv=notrunc
-    refused "$file is damaged at byte" baton backup verify --from /srv/backups/copy
-    rm -r /srv/backups/copy/db/*/backups/*/compressed/app
-    refused 'damaged or incomplete' baton backup verify --from /srv/backups/copy
-    refused 'compressed/app/' baton restore --from /srv/backups/copy --until latest
-    rm "$file"
-    refused 'the binary logs have a gap from' baton restore --from /srv/backups/copy --until latest
-    rm -r /srv/backups/copy
-}
-
-# FIELD DAYS FILE
-backdate() {
-    sed --in-place "s/\"$1\": *[0-9]*/\"$1\": $(date --date "$2 days ago" +%s)/" "$3"
-}
-
-# On the node that takes the backups.
-back_up_nightly() {
-    backups=$directory/db/$(crm_node --name)/backups
-    baton backup setup $directory --at "$(date --date '90 seconds' +%H:%M)" --keep-days 1
-    # Ends the pause of 15 minutes between two backups.
-    systemctl restart baton-maintenance
-    timeout 120 sh -c "until ls $backups/*Z/backup.json | sed -n 2p | grep .; do sleep 1; done"
-
-    # The other node knows the backups by their true times.
-    ssh "$1" systemctl stop baton-maintenance
-    attrd_updater --node "$1" --name baton-db-backup --delete --private
-    primary=$1
-    set -- "$backups"/*Z "$backups"/../binlog/*.json
-    backdate since 4 "$3"
-    backdate finished 3 "$1/backup.json"
-    # Only the first backup reaches back a whole day.
-    sleep 5
-    test -d "$1"
-    backdate finished 2 "$2/backup.json"
-    timeout 20 sh -c "while test -e $1; do sleep 0.5; done"
-    # The backup is now old enough for its first test restore.
-    eventually 'baton status | grep Restorable:'
-    ssh "$primary" systemctl start baton-maintenance
-}
-
-sql_on_primary() {
-    ssh "$(baton status | awk 'NR == 1 { print $1 }')" "$client --execute '$1'"
 }
 
 # On the primary. The replica's directory is too small, and then has room.
@@ -273,4 +184,20 @@ drop_random_rows() {
     for node in $(crm_node --partition); do
         ssh "$node" rm -f /run/shipped
     done
+}
+
+# NODE DONOR. MariaDB only. The table has no key, so a transaction that is applied twice stops nothing.
+rebuild_from_busy_replica() {
+    sql 'CREATE TABLE app.keyless (n INT)'
+    writers=
+    for rows in 1 1 1 1 1 1 1 1000; do
+        yes "INSERT INTO keyless SELECT seq FROM seq_1_to_$rows; DO SLEEP(0.02 + $rows / 5000);" | timeout 200 "$client" app &
+        writers="$writers $!"
+    done
+    baton rebuild "$1" --from "$2" --discard-old --yes
+    # shellcheck disable=SC2086 # A list of process IDs.
+    kill $writers
+    count="$client --execute 'CHECKSUM TABLE app.keyless'"
+    eventually "test \"\$($count)\" = \"\$(ssh $1 \"$count\")\""
+    sql 'DROP TABLE app.keyless'
 }

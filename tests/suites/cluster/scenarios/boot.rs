@@ -2,7 +2,7 @@
 
 use lab::Fault::Kill;
 
-use super::{MARIADB, MYSQL_8_4, Scenario, release};
+use super::{MARIADB, MYSQL_8_4, Scenario, release, soak};
 use crate::script::Expect::{CaughtUp, PrimaryOn, Whole};
 use crate::script::Step::{Cluster, Expect, Hit, Move, Shell, Write};
 use crate::script::Who::Replica;
@@ -11,7 +11,7 @@ use crate::statements::{FORGET_OPEN_AT_BOOT, OPEN_AT_BOOT};
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "configured-to-boot-open",
     story: "a replica whose configuration opens it for writes is restarted, and promoted",
-    runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
+    runs: &[soak(MARIADB, 3), release(MYSQL_8_4, 3)],
     bound: 16,
     script: &[
         Shell(Replica, OPEN_AT_BOOT),

@@ -7,7 +7,7 @@ use lab::family::{Family, Words, both};
 use super::status::{CORRECT, MISTYPE, UNKNOWN_VARIABLE};
 use super::{
     FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_0, MYSQL_8_4,
-    MYSQL_9, Scenario, release, test,
+    MYSQL_9, Scenario, release, soak, test,
 };
 use crate::script::Expect::{APrimary, Answers, ClosedWithin, NewPrimary, Nobody, PrimaryOn, Prints, Whole};
 use crate::script::Step::{Baton, CleanUp, Cluster, Expect, Hit, In, Measure, Pause, Resume, Shell};
@@ -70,7 +70,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "baton-switchover",
         story: "an administrator looks, moves the primary there and back, and reads what happened",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 3), release(MYSQL_8_4, 3)],
+        runs: &[test(MARIADB, 2), release(MYSQL_8_4, 3)],
         bound: 5,
         script: &[
             Expect(Prints(
@@ -133,7 +133,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "baton-pause",
         story: "the primary's node is put in standby for an upgrade, and taken out of it",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 5,
         script: &[
             Shell(Primary, ASKED),
@@ -171,7 +171,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "unstandby-with-backlog",
         story: "baton unstandby waits for a lagging replica that receives its backlog over a slow link",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             CleanUp,
@@ -240,7 +240,7 @@ pub(super) const OF_A_PAIR: Scenario = Scenario {
     // Nothing is written while the replica is away: so nothing is lost, which nobody can prove.
     name: "pair-loss-accepted",
     story: "the primary is lost for good, and an administrator goes on with the replica that was away",
-    runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+    runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
     bound: 5,
     script: &[
         FENCED_NODES_STAY_OFF,

@@ -3,7 +3,7 @@
 use lab::Fault::{Freeze, Kill, PowerOff};
 use lab::family::both;
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{APrimary, NewPrimary, Prints, SessionsHang, SessionsReset};
 use crate::script::Step::{Expect, Hit, Measure, Pause, Resume, SessionsKnownTo};
 use crate::script::Who::{Primary, Replica, Successor};
@@ -17,26 +17,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "server-killed",
         story: "SIGKILL to the primary's server",
-        runs: &[
-            test(MARIADB, 2),
-            release(MYSQL_9, 3),
-            release(MYSQL_8_4, 3),
-            release(MARIADB, 3),
-            release(MYSQL_8_0, 2),
-            release(DEBIAN_12, 2),
-        ],
+        runs: &[test(MARIADB, 2), test(MYSQL_9, 2), soak(MARIADB, 3), soak(MYSQL_8_4, 3)],
         bound: 5,
         script: &[Hit(Primary, Kill), Expect(NewPrimary)],
     },
     Scenario {
         name: "server-frozen",
         story: "SIGSTOP to the primary's server",
-        runs: &[
-            test(MARIADB, 2),
-            release(MYSQL_8_4, 3),
-            release(MYSQL_8_0, 2),
-            release(DEBIAN_12, 2),
-        ],
+        runs: &[test(MARIADB, 2), release(MYSQL_8_4, 3), soak(MYSQL_9, 2)],
         bound: 8,
         script: &[
             Hit(Primary, Freeze),
@@ -48,11 +36,10 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         name: "power-off",
         story: "the primary's node loses power",
         runs: &[
-            release(MYSQL_9, 3),
-            release(MYSQL_8_4, 3),
             test(MARIADB, 2),
             test(MYSQL_9, 2),
-            release(MARIADB, 3),
+            soak(MARIADB, 3),
+            release(MYSQL_8_4, 3),
             release(MYSQL_8_0, 2),
             release(DEBIAN_12, 2),
         ],

@@ -2,7 +2,9 @@
 
 use lab::family::{Family, both};
 
-use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, dual_primary, release, test};
+use super::{
+    MARIADB, MYSQL_8_4, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, dual_primary, release, soak, test,
+};
 use crate::script::Expect::{APrimary, Answers, NewPrimary, NoFailover, PrimaryOn, Prints};
 use crate::script::Step::{Baton, CleanUp, Expect, In, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica};
@@ -32,7 +34,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "dual-daily-commands",
         story: "a dual-primary pair goes through maintenance mode, and is stopped and started",
-        runs: dual_primary::ON_BOTH,
+        runs: dual_primary::ON_MARIADB,
         bound: 2,
         script: &[
             call!(
@@ -54,7 +56,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "started-during-boot",
         story: "`baton start` is run before the other node has joined, and waits for it",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 2,
         script: &[
             Write(1),
@@ -66,14 +68,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "unstandby-with-slow-pacemaker",
         story: "a command waits for slow queries of node attributes, and names them if they never finish",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 5,
         script: &[call!(Primary, "unstandby_with_slow_attributes {replica}")],
     },
     Scenario {
         name: "maintenance-with-errant-write",
         story: "the end of maintenance mode warns about a write on the replica, which neither blocks a restart nor spreads",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 5,
         script: &[
             WITHOUT_SELF_HEALING,
@@ -101,14 +103,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "services-restarted-in-turn",
         story: "Corosync is restarted on the primary before the replica has rejoined; the primary waits for a switchover",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[call!(Primary, "restart_services {replica}"), Expect(PrimaryOn(Replica))],
     },
     Scenario {
         name: "services-restarted-on-three-nodes",
         story: "Corosync is restarted node after node; the second replica keeps the quorum until the first is back",
-        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        runs: &[release(MARIADB, 3), soak(MYSQL_8_4, 3)],
         bound: 3,
         script: &[
             call!(Primary, "restart_on_three_nodes {replica} {sibling}"),
@@ -118,7 +120,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "dual-services-restarted-in-turn",
         story: "Corosync is restarted on both nodes of a dual-primary pair; the second one serves until the first is back",
-        runs: dual_primary::ON_BOTH,
+        runs: dual_primary::ON_MARIADB,
         bound: 3,
         script: &[
             call!(Primary, "restart_dual_primary {replica}"),

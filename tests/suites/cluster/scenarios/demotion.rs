@@ -2,7 +2,7 @@
 
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, Scenario, release};
+use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, soak};
 use crate::script::Expect::{APrimary, ClosedWithin, NoFailover, PrimaryOn, Silence, Whole};
 use crate::script::Step::{self, Baton, Busy, Cluster, Expect, Move, Session, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -24,8 +24,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         runs: &[
             release(MARIADB, 3),
             release(MYSQL_8_4, 3),
-            release(MYSQL_8_0, 2),
-            release(DEBIAN_12, 2),
+            soak(MARIADB, 2),
+            soak(MYSQL_9, 2),
         ],
         bound: 5,
         script: &[

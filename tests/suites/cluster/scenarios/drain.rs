@@ -2,7 +2,7 @@
 
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{APrimary, NoFailover, PrimaryOn, Prints, Whole};
 use crate::script::Step::{Baton, Cluster, Drained, Expect, Leave, Session, Shell, Write};
 use crate::script::Who::{Primary, Replica};
@@ -20,9 +20,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         story: "a switchover from another node, and a standby from the primary's own: no request fails",
         runs: &[
             test(MARIADB, 2),
-            release(MYSQL_9, 3),
-            release(MYSQL_8_0, 2),
+            test(MYSQL_9, 2),
             release(MYSQL_8_4, 3),
+            release(MYSQL_8_0, 2),
             release(DEBIAN_12, 2),
         ],
         bound: 2,
@@ -51,7 +51,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "switchover-killed-while-draining",
         story: "a switchover is killed while it holds new connections; the next one gives up on an open transaction",
-        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 8,
         script: &[
             Session(Primary, OPEN_TRANSACTION),

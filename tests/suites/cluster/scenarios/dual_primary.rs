@@ -14,6 +14,14 @@ pub(super) const ON_BOTH: &[(Tier, Shape)] = &[
     (Tier::Release, Shape::dual_primary(MARIADB)),
     (Tier::Release, Shape::dual_primary(MYSQL_9)),
 ];
+pub(super) const ON_MARIADB: &[(Tier, Shape)] = &[
+    (Tier::Release, Shape::dual_primary(MARIADB)),
+    (Tier::Soak, Shape::dual_primary(MYSQL_9)),
+];
+const ON_MYSQL: &[(Tier, Shape)] = &[
+    (Tier::Soak, Shape::dual_primary(MARIADB)),
+    (Tier::Release, Shape::dual_primary(MYSQL_9)),
+];
 const ROWS_ARE_EQUAL: Step = Baton(Replica, "verify");
 /// The peer's commits have waited for the lost node until then.
 const HOLDER_CONTINUES_ALONE: Step = Expect(Prints(
@@ -41,21 +49,21 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "dual-peer-killed",
         story: "the server without the virtual IP is killed",
-        runs: ON_BOTH,
+        runs: ON_MARIADB,
         bound: 30,
         script: &[Hit(Replica, Kill), Write(2), Expect(PrimaryOn(Primary))],
     },
     Scenario {
         name: "dual-holder-frozen",
         story: "the server with the virtual IP hangs",
-        runs: ON_BOTH,
+        runs: ON_MYSQL,
         bound: 30,
         script: &[Hit(Primary, Freeze), Expect(NewPrimary)],
     },
     Scenario {
         name: "dual-peer-frozen",
         story: "the server without the virtual IP hangs",
-        runs: ON_BOTH,
+        runs: ON_MARIADB,
         bound: 30,
         script: &[
             Hit(Replica, Freeze),
@@ -66,7 +74,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "dual-holder-loses-power",
         story: "the node with the virtual IP loses power",
-        runs: ON_BOTH,
+        runs: ON_MYSQL,
         bound: 30,
         script: &[
             Hit(Primary, PowerOff),
@@ -81,14 +89,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "dual-holder-cut-off",
         story: "the node with the virtual IP loses its network",
-        runs: ON_BOTH,
+        runs: ON_MARIADB,
         bound: 30,
         script: &[Hit(Primary, Cut), Expect(NewPrimary)],
     },
     Scenario {
         name: "dual-peer-cut-off",
         story: "the node without the virtual IP loses its network",
-        runs: ON_BOTH,
+        runs: ON_MYSQL,
         bound: 30,
         script: &[
             Hit(Replica, Cut),

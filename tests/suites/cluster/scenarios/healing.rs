@@ -3,7 +3,7 @@
 use lab::family::{Family, Words, both};
 
 use super::errant::REPLICA_HAS_REJOINED;
-use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, Prints, Whole};
 use crate::script::Step::{self, CleanUp, Cluster, Expect, In, Measure, Pause, Resume, Shell, Sql, Steps};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
@@ -149,7 +149,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         story: "the primary crashes with transactions that no replica has, and rejoins",
         runs: &[
             release(MARIADB, 2),
-            release(MYSQL_9, 2),
+            test(MYSQL_9, 2),
             release(MYSQL_8_4, 3),
             release(MYSQL_8_0, 2),
         ],
@@ -211,7 +211,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "replica-ahead-after-crash",
         story: "a crashed primary's uncommitted transactions reach one replica, while the other is promoted without them",
-        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 15,
         script: &[
             CleanUp,
@@ -234,14 +234,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "slow-failover-undisturbed",
         story: "the primary's failure is not cleared while Pacemaker is still recovering from it",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 40,
         script: &[Shell(Primary, DELAY_NOTIFICATIONS), Expect(APrimary), Expect(Whole)],
     },
     Scenario {
         name: "address-lost",
         story: "the virtual IP is removed from the primary, as by a restart of the network service",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 3)],
+        runs: &[test(MARIADB, 2), soak(MYSQL_8_4, 3)],
         bound: 6,
         script: &[
             Shell(Primary, REMOVE_ADDRESS),
@@ -256,7 +256,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "errant-flush",
         story: "FLUSH TABLES runs on a replica, which counts as a transaction: once while idle, and once under load",
-        runs: &[test(MARIADB, 2), release(MARIADB, 3), release(MYSQL_9, 3)],
+        runs: &[test(MARIADB, 2), soak(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 3,
         script: &[
             CleanUp,

@@ -18,7 +18,7 @@ macro_rules! rebuild_until {
             both(concat!(
                 "cd /var/lib/mysql; : >/tmp/rebuild; while pgrep --full '=/var/lib/mysql/[.]baton|^mbstream'; do sleep 0.1; done; \
                  touch /tmp/begun; arrived() { find .baton/new -size +$1 -newer /tmp/begun 2>/dev/null | grep .; }; \
-                 { env --default-signal=INT baton rebuild {replica} --yes; echo ended with $?; } >/tmp/rebuild 2>&1 & \
+                 { env --default-signal=INT baton rebuild {replica} --yes --max-rate 40; echo ended with $?; } >/tmp/rebuild 2>&1 & \
                  until kill -0 $!; ended=$?; ",
                 $condition,
                 "; do [ $ended = 0 ] || { cat /tmp/rebuild; exit 1; }; sleep 0.02; done; ",
@@ -122,19 +122,19 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
-        name: "pair-rebuild-of-2-gb",
-        story: "a rebuild of 2 GB is interrupted at each of its stages, and repeated",
+        name: "rebuild-interrupted-at-each-stage",
+        story: "a throttled rebuild is interrupted at each of its stages, and repeated",
         runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 10,
         script: &[
             // In no binary log: only a copy brings it to the replica.
-            Shell(Primary, both("bash /root/fill.sh 2000")),
+            Shell(Primary, both("bash /root/fill.sh 300")),
             rebuild_until!("crm_standby --query | grep =on", "pkill -INT --exact baton"),
             IS_PAUSED,
-            rebuild_until!("arrived 300M", "pkill -INT --exact baton"),
+            rebuild_until!("arrived 40M", "pkill -INT --exact baton"),
             IS_PAUSED,
             // MySQL connects again, and goes on.
-            rebuild_until!("arrived 300M", "ss --kill --tcp '( sport = 4444 or dport = 3306 )'"),
+            rebuild_until!("arrived 40M", "ss --kill --tcp '( sport = 4444 or dport = 3306 )'"),
             rebuild_says(&[Words {
                 mariadb: "was interrupted after",
                 mysql: "ended with 0",
@@ -147,11 +147,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             IS_PAUSED,
             rebuild_until!("grep 'Starting the server' /tmp/rebuild", "pkill -KILL --exact baton"),
             Expect(Whole),
-            rebuild_until!("arrived 300M"),
+            rebuild_until!("arrived 40M"),
             Hit(Replica, PowerOff),
             Expect(Prints(Replica, "baton status", &[both("{replica}: in standby")])),
             CleanUp,
-            rebuild_until!("arrived 300M"),
+            rebuild_until!("arrived 40M"),
             Hit(Primary, Kill),
             HAS_FAILED,
             Expect(PrimaryOn(Primary)),

@@ -3,10 +3,7 @@
 use lab::Fault::{Cut, PowerOff, PowerOn};
 use lab::family::{Words, both};
 
-use super::{
-    DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release,
-    test,
-};
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Off, PrimaryOn, Prints, Says};
 use crate::script::Step::{Baton, CleanUp, Expect, Hit, Inside, Measure, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
@@ -39,14 +36,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-primary-isolated",
         story: "the primary's cable is pulled: the replica fences it and takes over",
-        runs: &[test(MARIADB, 2), release(MYSQL_8_0, 2), release(DEBIAN_12, 2)],
+        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 10,
         script: &[Hit(Primary, Cut), Expect(NewPrimary)],
     },
     Scenario {
         name: "pair-asynchronous-primary-isolated",
         story: "a primary without a replica loses its network for a while: it survives, because its peer could not take over",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 20,
         script: &[
             FENCED_NODES_STAY_OFF,
@@ -114,9 +111,9 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         name: "primary-keeps-only-corosync",
         story: "the primary loses its clients and its replicas while Corosync works: a replica takes over",
         runs: &[
-            release(MARIADB, 2),
-            release(MARIADB, 3),
-            release(MYSQL_8_0, 2),
+            soak(MARIADB, 2),
+            soak(MARIADB, 3),
+            soak(MYSQL_9, 2),
             release(MYSQL_8_4, 3),
         ],
         bound: 13,
@@ -134,7 +131,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "primary-hears-no-clients",
         story: "packets from the clients do not reach the primary, while replication works: a replica takes over",
-        runs: &[release(MARIADB, 2), release(MYSQL_8_4, 3)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_8_4, 3)],
         bound: 13,
         script: &[
             Shell(Primary, HEAR_NO_CLIENTS),
@@ -147,7 +144,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "primary-link-flaps",
         story: "the primary's link fails briefly twice, and then for good: the primary moves once",
-        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 13,
         script: &[
             Shell(Primary, ONLY_COROSYNC),
@@ -158,9 +155,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Write(3),
             Shell(Primary, RECONNECT),
             Expect(NoFailover(3)),
+            Inside(Primary),
+            Write(1),
             Measure,
             Shell(Primary, ONLY_COROSYNC),
             Expect(NewPrimary),
+            Expect(Prints(Successor, "baton history 1", CUT_OFF_IN_HISTORY)),
+            Expect(Says(Primary, CANNOT_PING)),
             Shell(Primary, RECONNECT),
             Expect(NoFailover(12)),
         ],

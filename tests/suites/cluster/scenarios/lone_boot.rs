@@ -3,7 +3,7 @@
 use lab::Fault::{Kill, PowerOff, PowerOn, ShutDown};
 use lab::family::{Words, both};
 
-use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, test};
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{Answers, CaughtUp, NoFailover, Nobody, Off, PrimaryOn, Prints, Says};
 use crate::script::Step::{
     self, Baton, CleanUp, Cluster, Expect, Hit, Measure, Pause, Resume, Shell, Sql, Steps, Write,
@@ -82,7 +82,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-boots-alone",
         story: "a former primary boots alone, and serves only by consent; its peer returns and keeps its newer rows",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             BRANCH,
@@ -102,7 +102,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-other-branch-has-newer-cib",
         story: "both nodes have served alone, and Pacemaker adopts the CIB of the one that returns: the other remains the primary",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 15,
         script: &[
             BRANCH,
@@ -133,7 +133,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-survivor-was-given-up",
         story: "a survivor resumes alone after its peer has served by consent: both keep their rows, and history claims no proof",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 5,
         script: &[
             BRANCH,
@@ -157,13 +157,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-survivor-loses-power",
         story: "the replica stays off, and the primary loses power under load: it serves again without a command",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 60,
         script: &[
             FENCED_NODES_STAY_OFF,
             Hit(Replica, PowerOff),
             Expect(Off(Replica)),
             SERVES_ALONE,
+            Expect(PrimaryOn(Primary)),
             Write(1),
             Hit(Primary, PowerOff),
             Measure,
@@ -178,7 +179,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-survivor-has-broken-peer",
         story: "the survivor reboots while its peer is on, but outside the cluster: it serves after the command that status names",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 90,
         script: &[
             Shell(Replica, both("systemctl disable corosync pacemaker")),

@@ -3,7 +3,7 @@
 use lab::Fault::Kill;
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, release, test};
+use super::{DEBIAN_12, LET_REPLICA_COME, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{APrimary, Answers, CaughtUp, PrimaryOn, Prints, Says, Whole};
 use crate::script::Step::{
     self, Baton, CleanUp, Cluster, Expect, Hit, Leave, Measure, Session, Shell, Sql, Steps, Write,
@@ -104,7 +104,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "crash-with-backlog",
         story: "the primary's server crashes while the replica applies a long transaction, and is back first",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2), release(DEBIAN_12, 2)],
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 20,
         script: &[
             HOLD_APPLIER,
@@ -120,7 +120,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "backlog-ends-first",
         story: "the same, but the crash recovery takes longer than the backlog",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 10,
         script: &[
             HOLD_APPLIER,
@@ -148,7 +148,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "crash-after-keyless-update",
         story: "doctor names a table without a key, and the primary's server crashes after an update of it",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 20,
         script: &[
             Sql(Primary, KEYLESS_TABLE),
@@ -188,21 +188,21 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "crash-beside-slow-start",
         story: "the primary's server crashes while one of two replicas starts slowly",
-        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        runs: &[release(MARIADB, 3), soak(MYSQL_8_4, 3)],
         bound: 7,
         script: &[SLOW_START, SIBLING_TAKES_OVER, END_OF_START, FORGET_INIT_FILE],
     },
     Scenario {
         name: "crash-beside-slow-stop",
         story: "the primary's server crashes while one of two replicas shuts down slowly",
-        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        runs: &[soak(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 7,
         script: &[SLOW_STOP, SIBLING_TAKES_OVER, END_OF_STOP],
     },
     Scenario {
         name: "start-outlasts-timeout",
         story: "a startup goes on past the operation's timeout; when the server dies then, that counts as a failed start",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 5,
         script: &[
             Cluster("cibadmin --modify --xml-text '<op id=\"db-start-0s\" timeout=\"20s\"/>'"),

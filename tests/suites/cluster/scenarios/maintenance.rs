@@ -3,7 +3,7 @@
 use lab::Fault::{Freeze, Kill, PowerOff, PowerOn, ShutDown};
 use lab::family::both;
 
-use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, test};
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{PrimaryOn, Prints, Whole};
 use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Measure, Shell, Steps, Write};
 use crate::script::Who::{Primary, Replica};
@@ -51,7 +51,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-maintenance-stall",
         story: "semi-sync resumes after a stall in maintenance mode, so the replica is promoted after the loss of the primary",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 30,
         script: &[
             FENCED_NODES_STAY_OFF,
@@ -72,7 +72,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-maintenance-node-stops",
         story: "the only replica shuts down in maintenance mode, and later loses power: commits continue",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 30,
         script: &[
             BEGIN,

@@ -41,7 +41,6 @@ mod rebuild;
 mod receiver;
 mod reload;
 mod restart;
-mod restore;
 mod restraint;
 pub(crate) mod slow;
 mod status;
@@ -65,7 +64,7 @@ pub(crate) struct Scenario {
     pub(crate) name: &'static str,
     /// One line that describes it.
     pub(crate) story: &'static str,
-    /// Each of these is a test.
+    /// The clusters that it suits. A second test needs a reason: the servers, or their numbers, must behave differently in it.
     pub(crate) runs: &'static [(Tier, Shape)],
     /// For `make bench`: the longest pause of the clients with `--timing fast`, in seconds. It counts from the beginning of the
     /// script, or from its `Measure`.
@@ -79,6 +78,8 @@ pub(crate) enum Tier {
     Test,
     /// `make release-check`.
     Release,
+    /// No test, because another one shows the same. The soak and the benchmarks use the scenario on this cluster too.
+    Soak,
 }
 
 const MARIADB: Flavour = Flavour::Trixie;
@@ -93,6 +94,10 @@ const fn test(flavour: Flavour, nodes: u8) -> (Tier, Shape) {
 
 const fn release(flavour: Flavour, nodes: u8) -> (Tier, Shape) {
     (Tier::Release, Shape::new(flavour, nodes))
+}
+
+const fn soak(flavour: Flavour, nodes: u8) -> (Tier, Shape) {
+    (Tier::Soak, Shape::new(flavour, nodes))
 }
 
 impl Scenario {
@@ -114,19 +119,16 @@ impl Scenario {
             "both-disks-full" | "receiver-fails" | "rebuild-canceled" | "self-healing-canceled" => false,
             // The workload writes faster than its link carries.
             "unstandby-with-backlog" => false,
-            // It adds rows outside the binary log, and the workload has a size parameter instead.
-            "pair-rebuild-of-2-gb" => false,
+            // It adds rows outside the binary log.
+            "rebuild-interrupted-at-each-stage" => false,
             // These give up commits on purpose, so their clients pause during all faults.
             "pair-boots-alone" | "pair-other-branch-has-newer-cib" | "pair-survivor-was-given-up" => false,
             // These have small disks, or take the last transaction for their own. restores.rs backs up the workload.
-            name => backup::SCENARIOS
-                .iter()
-                .chain(restore::SCENARIOS)
-                .all(|scenario| scenario.name != name),
+            name => backup::SCENARIOS.iter().all(|scenario| scenario.name != name),
         }
     }
 
-    /// Whether it is tested on so many nodes, with this family of servers.
+    /// Whether it suits so many nodes, with this family of servers.
     pub(crate) fn suits(&self, lab: Shape) -> bool {
         let is_alike = |shape: &Shape| {
             (shape.nodes, shape.topology) == (lab.nodes, lab.topology) && shape.flavour.family() == lab.flavour.family()
@@ -177,7 +179,6 @@ const TOPICS: &[&[Scenario]] = &[
     healing::SCENARIOS,
     damage::SCENARIOS,
     receiver::SCENARIOS,
-    restore::SCENARIOS,
     restraint::SCENARIOS,
     preference::SCENARIOS,
     preference::WITH_NEWER_SERVER,

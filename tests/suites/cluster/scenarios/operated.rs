@@ -3,7 +3,7 @@
 use lab::Fault::{PowerOn, ShutDown};
 use lab::family::{Words, both};
 
-use super::{MARIADB, MYSQL_9, Scenario, release};
+use super::{MARIADB, MYSQL_9, Scenario, release, soak};
 use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Prints, Says};
 use crate::script::Step::{Cluster, Expect, Hit, Measure, PowerOnAll, Shell, ShutDownAll, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -62,7 +62,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // systemd kills a handover that waits for a node which has left.
         name: "cluster-shut-down-at-once",
         story: "all nodes are shut down at the same time, and started again",
-        runs: &[release(MARIADB, 3), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 3), release(MYSQL_9, 2)],
         bound: 40,
         script: &[
             ShutDownAll,

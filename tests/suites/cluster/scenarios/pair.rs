@@ -5,7 +5,7 @@ use lab::family::{ACKNOWLEDGING, Family, Words, both};
 
 use super::{
     DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9,
-    QUICK_FENCING, SLOW_FENCING, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test,
+    QUICK_FENCING, SLOW_FENCING, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, soak, test,
 };
 use crate::script::Expect::{
     APrimary, Answers, CaughtUp, NewPrimary, NoFailover, Nobody, Off, PrimaryOn, Prints, Says, Verdict, Whole,
@@ -42,7 +42,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // Until the other node is proven to be off, it may be the primary soon.
         name: "pair-replica-powered-off",
         story: "the replica's node loses power and stays off: the primary goes on alone",
-        runs: &[release(MARIADB, 2)],
+        runs: &[soak(MARIADB, 2)],
         bound: 6,
         script: &[
             FENCED_NODES_STAY_OFF,
@@ -58,7 +58,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         // Nobody else could, and it has all that clients were told of.
         name: "pair-replica-written",
         story: "somebody writes on the replica, and the primary's node is lost: the replica takes over all the same",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 10,
         script: &[
             FENCED_NODES_STAY_OFF,
@@ -183,7 +183,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-split",
         story: "the network between the nodes fails: each wants the other one off, and the primary survives",
-        runs: &[release(MARIADB, 2), release(DEBIAN_12, 2)],
+        runs: &[soak(MARIADB, 2), release(DEBIAN_12, 2)],
         bound: 8,
         script: &[
             Shell(Replica, SPLIT),
@@ -264,7 +264,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-replica-cannot-fence",
         story: "the fence device fails on the replica and moves to the primary: status reports that until it works there again",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 2,
         script: &[
             Shell(Primary, both("ln --symbolic --force /run/docker.sock /run/bmc.sock")),

@@ -3,7 +3,7 @@
 use lab::Fault::{Kill, PowerOff};
 use lab::family::{Words, both};
 
-use super::{MARIADB, MYSQL_9, Scenario, release, test};
+use super::{MARIADB, MYSQL_8_4, Scenario, soak, test};
 use crate::script::Expect::{PrimaryOn, Prints, Verdict, Whole};
 use crate::script::Step::{Baton, Expect, Hit, Shell};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -11,7 +11,7 @@ use crate::script::Who::{Primary, Replica, Sibling};
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "promotion-chosen",
     story: "one replica is excluded from promotion, then preferred, and the primary's node loses power",
-    runs: &[test(MARIADB, 3), release(MYSQL_9, 3)],
+    runs: &[test(MARIADB, 3), soak(MYSQL_8_4, 3)],
     bound: 12,
     script: &[
         Expect(Prints(

@@ -4,7 +4,7 @@ use lab::Fault::PowerOff;
 use lab::family::{Words, both};
 
 use super::healing::LAST_REPAIR;
-use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, release};
+use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, Scenario, release};
 use crate::script::Expect::{Prints, Whole};
 use crate::script::Step::{self, CleanUp, Expect, Hit, Shell, Sql, Write};
 use crate::script::Who::{self, Primary, Replica, Sibling};
@@ -25,7 +25,7 @@ const AWAIT_COPY: Words = both(
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
     name: "binary-logs-purged",
     story: "a replica comes back after the others have purged what it needs, and rebuilds itself despite two interruptions",
-    runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+    runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
     bound: 3,
     script: &[
         KEEP_REPLICA_AWAY,

@@ -25,7 +25,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         story: "a replica's data are replaced, that is killed half-way, and repeated",
         runs: &[
             test(MARIADB, 2),
-            release(MYSQL_9, 3),
             release(MYSQL_8_4, 3),
             release(MYSQL_8_0, 2),
             release(DEBIAN_12, 2),

@@ -4,7 +4,7 @@ use lab::Fault::Kill;
 use lab::family::{Words, both};
 
 use super::healing::LAST_REPAIR;
-use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, release};
+use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, soak};
 use crate::script::Expect::{CaughtUp, PrimaryOn, Prints, Says, Whole};
 use crate::script::Step::{Baton, CleanUp, Expect, Hit, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -68,7 +68,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "binary-log-begins-too-late",
         story: "a replica returns to a new primary that was copied at the replica's position, and lacks that GTID in its binary log",
-        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        runs: &[release(MARIADB, 3), soak(MYSQL_8_4, 3)],
         bound: 5,
         script: &[
             CleanUp,

@@ -6,7 +6,7 @@ use lab::family::{Family, Words, both};
 use super::rebuild::FORGET_OLD;
 use super::{
     KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release,
-    test,
+    soak, test,
 };
 use crate::script::Expect::{NewPrimary, Prints, Whole};
 use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, In, Shell, Sql, Steps, Type, Write};
@@ -91,7 +91,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "self-healing-canceled",
         story: "an automatic rebuild ends with self_heal=false, with its service, and for good with --cancel",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             FORGET_OLD,
@@ -117,7 +117,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "rebuilds-keep-recurring",
         story: "a replica needs a fourth rebuild within a week, and waits for an administrator",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 3,
         script: &[
             In(Family::MariaDb, &[HEALS]),
@@ -147,7 +147,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "rescue-server",
         story: "a failed start is not retried while an administrator runs a server on the data, or changes its files",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 5,
         script: &[
             KEEP_REPLICA_AWAY,
@@ -167,7 +167,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "address-cannot-start",
         story: "the virtual IP cannot start on one node: that stays a problem until it has worked there",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 5,
         script: &[
             CleanUp,

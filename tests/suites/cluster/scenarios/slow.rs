@@ -7,7 +7,7 @@ use lab::slow::Slowness::{self, Stutter};
 use super::damage::{CORRUPT_PAGE, CREATE_TABLE, DROP_TABLE, HEALS_AND_KEEPS_DATA};
 use super::healing::LAST_REPAIR;
 use super::timing::{NO_NEW_INCIDENT, NOTE_INCIDENTS};
-use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test};
+use super::{MARIADB, MYSQL_8_4, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, soak, test};
 use crate::script::Expect::{NewPrimary, NoFailover, PrimaryOn, Prints, Whole};
 use crate::script::Step::{
     self, Baton, CleanUp, Cluster, Expect, Fast, FullLoad, Hit, In, Measure, Pause, Resume, Shell, Slow, Sql, Steps,
@@ -103,7 +103,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "slow-replica-in-bursts",
         story: "the replica stalls most of the time, and acknowledges many commits quickly in between",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             ALL_ARE_FAST,
@@ -156,7 +156,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "slow-primary-moves-once",
         story: "the successor of a slow primary gets slow too: nothing moves again, until an administrator has moved the primary",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 8,
         script: &[
             READY_FOR_HANDOVER,
@@ -185,7 +185,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "slow-primary-with-unclean-node",
         story: "a lost node cannot be fenced, so nothing could be promoted: the slow primary stays",
-        runs: &[release(MARIADB, 3), release(MYSQL_9, 3)],
+        runs: &[release(MARIADB, 3), soak(MYSQL_8_4, 3)],
         bound: 10,
         script: &[
             Cluster("crm_resource --resource fence --set-parameter docker_socket --parameter-value /run/nowhere"),
@@ -217,7 +217,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "slow-primary-with-corrupt-replica",
         story: "a switchover would be refused, so the slow primary stays",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 10,
         script: &[
             CREATE_TABLE,
@@ -248,7 +248,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "slow-primary-after-batch-job",
         story: "the primary gets slow as its clients finish: nobody waits, so it is only reported",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 60,
         script: &[
             READY_FOR_HANDOVER,
@@ -273,7 +273,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "slowness-that-moves-nothing",
         story: "clients overload the primary, then lock it; all nodes are slow; each is slow while the reactions are off",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 8,
         script: &[
             ALL_ARE_FAST,

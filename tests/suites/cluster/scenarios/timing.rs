@@ -2,7 +2,7 @@
 
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_4, Scenario, release, test};
+use super::{DEBIAN_12, MARIADB, MYSQL_8_4, Scenario, release, soak, test};
 use crate::script::Expect::{APrimary, Prints, Whole};
 use crate::script::Step::{self, Baton, Cluster, Expect, Shell, Stall};
 use crate::script::Who::{Primary, Replica};
@@ -47,7 +47,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "nodes-stalled",
         story: "the primary's node stands still for 5 s, and then a replica's: no failover, and no fencing",
-        runs: &[release(MARIADB, 2), release(MARIADB, 3), release(MYSQL_8_4, 3)],
+        runs: &[release(MARIADB, 2), soak(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 8,
         script: &[
             NOTE_INCIDENTS,

@@ -1,89 +1,48 @@
-//! `baton verify` with one primary.
+//! `baton verify` with one primary. tests/suites/replication/verified.rs has the kinds of difference.
 
 use lab::Fault::Kill;
 use lab::family::{Family, Words, both};
 
 use super::healing::LAST_REPAIR;
 use super::rebuild::FORGET_OLD;
-use super::{MARIADB, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, test};
+use super::{MARIADB, MYSQL_8_4, MYSQL_9, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, soak, test};
 use crate::script::Expect::{Answers, CaughtUp, NewPrimary, Prints, Whole};
 use crate::script::Step::{self, Baton, Busy, CleanUp, Cluster, Expect, Hit, In, Pause, Resume, Shell, Sql};
-use crate::script::Who::{Primary, Replica, Sibling, Successor};
+use crate::script::Who::{Primary, Replica, Successor};
 
-/// A composite key over three chunks, a binary key, no key at all, and a row that keeps returning to an earlier value.
-const TABLES: Words = both(
-    "CREATE DATABASE shop; USE shop;
-    CREATE TABLE digits (d INT); INSERT INTO digits VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9);
-    CREATE TABLE `order lines` (customer VARCHAR(9) CHARSET latin1, line INT, price FLOAT, note TEXT, PRIMARY KEY (customer, line));
-    INSERT INTO `order lines` SELECT CONCAT('O''N', a.d), b.d * 1000 + c.d * 100 + d.d * 10 + e.d, 1.0000001, NULL
-        FROM digits a, digits b, digits c, digits d, digits e WHERE a.d < 5;
-    CREATE TABLE devices (id BINARY(2) PRIMARY KEY, seen TIMESTAMP NULL, extra JSON);
-    INSERT INTO devices VALUES (X'FF00', NOW(), '[1]');
-    CREATE TABLE flag (id INT PRIMARY KEY, v INT); INSERT INTO flag VALUES (1, 0);
-    CREATE VIEW flags AS SELECT * FROM flag",
-);
-/// Writes in bursts: a replica that cannot keep up makes each round of the comparison longer than the last. Ends when the table is dropped.
-const TOGGLE: Words = both(
-    "setsid --fork sh -c 'yes \"UPDATE shop.flag SET v = 1 - v; DO SLEEP(IF(RAND() < 0.02, 0.1, 0));\" \
-     | $(command -v mariadb || command -v mysql)' >/dev/null 2>&1",
-);
+const OWN_ROW: Words = Words {
+    mariadb: "SET sql_log_bin = 0; INSERT INTO shop.flag VALUES (1)",
+    mysql: "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; INSERT INTO shop.flag VALUES (1); SET GLOBAL super_read_only = 1",
+};
 
-macro_rules! unlogged {
-    ($statements:literal) => {
-        Words {
-            mariadb: concat!("SET sql_log_bin = 0; ", $statements),
-            mysql: concat!(
-                "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; ",
-                $statements,
-                "; SET GLOBAL super_read_only = 1"
-            ),
-        }
-    };
-}
-
-const DAMAGE: Words = unlogged!(
-    "UPDATE shop.`order lines` SET price = 1.0000002 WHERE customer = 'O''N4' AND line = 9999;
-    UPDATE shop.`order lines` SET note = '' WHERE customer = 'O''N4' AND line = 0;
-    DELETE FROM shop.devices; INSERT INTO shop.digits VALUES (7); CREATE TABLE shop.extra (id INT)"
-);
-
-pub(super) const SCENARIOS: &[Scenario] = &[ROWS_COMPARED, DIFFERING_DONOR, NON_TRANSACTIONAL, BOTH_CRASHED];
+pub(super) const SCENARIOS: &[Scenario] = &[ROWS_COMPARED, NON_TRANSACTIONAL, BOTH_CRASHED];
 
 const ROWS_COMPARED: Scenario = Scenario {
     name: "rows-compared",
-    story: "baton verify finds equal rows under load, and then the changes that a replica has made without a binary log",
-    runs: &[test(MARIADB, 2), release(MYSQL_9, 2), release(MYSQL_9, 3)],
+    story: "baton verify finds equal rows under load, and then a row that a replica has written without a binary log",
+    runs: &[test(MARIADB, 2), soak(MYSQL_9, 2), soak(MYSQL_8_4, 3)],
     bound: 5,
     script: &[
         CleanUp,
-        Sql(Primary, TABLES),
+        Sql(
+            Primary,
+            both("CREATE DATABASE shop; CREATE TABLE shop.flag (id INT PRIMARY KEY)"),
+        ),
         Expect(CaughtUp(Replica)),
-        Shell(Primary, TOGGLE),
         Baton(Replica, "verify"),
-        Sql(Replica, DAMAGE),
+        Sql(Replica, OWN_ROW),
         Expect(Prints(
             Primary,
-            "baton verify shop >/tmp/verify; echo verify $?; cat /tmp/verify; grep -c flag /tmp/verify",
+            "baton verify shop",
             &[
-                both("verify 1"),
-                both("shop.devices: at least 1 row differs between {primary} and {replica}. WHERE `id`=X'FF00'"),
-                both("shop.digits: its rows differ"),
-                both("shop.extra: its columns differ"),
-                both("shop.order lines: at least 2 rows differ"),
-                both("WHERE `customer`='O\\'N4' AND `line`='9999'"),
-                both("baton rebuild {replica}"),
-                both("--from {primary} 0 exit"),
+                both("1 row differs between {primary} and {replica}"),
+                both("exit status 1"),
             ],
         )),
         Expect(Prints(
             Replica,
             "baton status --json",
             &[both("\"code\": \"data-differs\""), both("exit status 1")],
-        )),
-        Expect(Prints(
-            Replica,
-            "baton verify Shop --json",
-            &[both("\"error\":\"no application database"), both("exit status 3")],
         )),
         Sql(Primary, both("DROP DATABASE shop")),
         Expect(CaughtUp(Replica)),
@@ -109,39 +68,6 @@ const ROWS_COMPARED: Scenario = Scenario {
         ),
         Shell(Primary, both("systemctl disable --now baton-verify.timer")),
         Expect(Prints(Replica, "baton status", &[both("exit status 0")])),
-    ],
-};
-
-const DIFFERING_DONOR: Scenario = Scenario {
-    name: "rows-differ-on-donor",
-    story: "a rebuild prefers a replica as its donor, but not one whose rows are known to differ",
-    runs: &[test(MARIADB, 3), release(MYSQL_9, 3)],
-    bound: 5,
-    script: &[
-        Sql(
-            Primary,
-            both("CREATE DATABASE shop; CREATE TABLE shop.flag (id INT PRIMARY KEY)"),
-        ),
-        Expect(CaughtUp(Replica)),
-        Expect(Prints(
-            Sibling,
-            "baton rebuild {sibling}",
-            &[both("with a copy from {replica}")],
-        )),
-        Sql(Replica, unlogged!("INSERT INTO shop.flag VALUES (1)")),
-        Expect(Prints(
-            Primary,
-            "baton verify shop",
-            &[both("1 row differs between {primary} and {replica}")],
-        )),
-        Expect(Prints(
-            Sibling,
-            "baton rebuild {sibling}",
-            &[both("with a copy from {primary}")],
-        )),
-        Sql(Replica, unlogged!("DELETE FROM shop.flag")),
-        Baton(Primary, "verify shop"),
-        Sql(Primary, both("DROP DATABASE shop")),
     ],
 };
 
@@ -235,7 +161,7 @@ const NON_TRANSACTIONAL: Scenario = Scenario {
 const BOTH_CRASHED: Scenario = Scenario {
     name: "non-transactional-tables-on-crashed-primary",
     story: "both nodes crash, and the primary loses a MyISAM row, which stops the replica: that keeps its copy until a person decides",
-    runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+    runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
     bound: 5,
     script: &[
         CleanUp,

@@ -2,7 +2,7 @@
 
 use lab::family::{Words, both};
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_9, Scenario, release, test};
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{Answers, CaughtUp, PrimaryOn};
 use crate::script::Step::{self, Baton, Expect, Measure, Pause, Resume, Shell, Sql, Steps, Write};
 use crate::script::Who::{Primary, Replica, Successor};
@@ -90,7 +90,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "replica-warms-itself",
         story: "a restarted replica loads the primary's hot pages without a command",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 3,
         script: &[
             COLD_REPLICA,
