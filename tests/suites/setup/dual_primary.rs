@@ -26,13 +26,8 @@ fn two_writable_mariadb_servers_lose_nothing() {
 #[test]
 #[ignore = "release check"]
 fn a_mariadb_pair_survives_network_faults() {
-    go_through_network_faults(Flavour::Trixie);
-}
-
-#[test]
-#[ignore = "release check"]
-fn a_mysql_pair_survives_network_faults() {
-    go_through_network_faults(Flavour::Sid);
+    let (nodes, writers) = pair(Flavour::Trixie, "--address $VIP/24");
+    go_through_network_faults(&nodes, &writers);
 }
 
 #[test]
@@ -40,6 +35,11 @@ fn a_mysql_pair_survives_network_faults() {
 fn two_writable_mysql_servers_lose_nothing() {
     let (nodes, writers) = pair(Flavour::Sid, "--address $VIP/24");
     go_through_faults(&nodes, &writers);
+    writers.resume();
+    // The virtual IP returns to n1.
+    nodes.run_on_n1("baton standby n2 --yes && baton unstandby n2");
+    await_pair(&nodes, &writers);
+    go_through_network_faults(&nodes, &writers);
 }
 
 #[test]
@@ -147,8 +147,7 @@ fn check_history(nodes: &Nodes) {
     assert!(history.contains("n1  the server failed: the server "), "{history}");
 }
 
-fn go_through_network_faults(flavour: Flavour) {
-    let (nodes, writers) = &pair(flavour, "--address $VIP/24");
+fn go_through_network_faults(nodes: &Nodes, writers: &Clients) {
     takeover::lost_acknowledgement(nodes, writers);
     await_pair(nodes, writers);
     nodes.run_on_n1(FENCE_OFF);

@@ -81,19 +81,6 @@ END"#;
 
 #[test]
 fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
-    adopt_and_fail_over();
-}
-
-#[test]
-#[ignore = "release check"]
-fn an_adopted_cluster_is_verified_and_backed_up() {
-    let nodes = adopt_and_fail_over();
-    systemd::return_to_n1(&nodes);
-    nodes.run_on_n1("baton verify");
-    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
-}
-
-fn adopt_and_fail_over() -> Nodes {
     let nodes = Nodes::start(2, Flavour::Trixie);
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
@@ -125,7 +112,10 @@ fn adopt_and_fail_over() -> Nodes {
         .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
         .expect(0);
     a_failover_loses_nothing(&nodes);
-    nodes
+
+    systemd::return_to_n1(&nodes);
+    nodes.run_on_n1("baton verify");
+    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
 }
 
 /// What keeps replication from starting, or would be lost, unless setup knows of it.
@@ -142,15 +132,20 @@ const PECULIARITIES: &str = r#"
     systemctl daemon-reload
     systemctl restart $client"#;
 
+/// 100 s on n1. A long SLEEP would end early in a session that has no client.
+const SLOW_STARTUP: &str = r#"
+    yes "DO SLEEP(IF(@@hostname = 'n1', 2, 0));" | head -50 >/etc/mysql/slow.sql
+    printf '[mysqld]\ninit_file=/etc/mysql/slow.sql\n' >/etc/mysql/conf.d/slow.cnf"#;
+
 #[test]
 #[ignore = "release check"]
-fn a_mariadb_server_keeps_its_certificate_and_its_command_line_options() {
+fn a_mariadb_server_that_starts_slowly_keeps_its_certificate_and_its_command_line_options() {
     keep_certificate_and_options(Flavour::Trixie);
 }
 
 #[test]
 #[ignore = "release check"]
-fn a_mysql_server_keeps_its_certificate_and_its_command_line_options() {
+fn a_mysql_server_that_starts_slowly_keeps_its_certificate_and_its_command_line_options() {
     keep_certificate_and_options(Flavour::Sid);
 }
 
@@ -162,8 +157,12 @@ fn keep_certificate_and_options(flavour: Flavour) {
     nodes.run_on_n1(&format!(
         "echo max_connections = 77 >>/etc/mysql/{client}.conf.d/zy-local.cnf"
     ));
+    nodes.run_on_n1(SLOW_STARTUP);
+    let began = Instant::now();
     let told = words(&nodes.run_on_n1(&nodes.setup(2)));
     assert!(told.contains("does NOT run these commands"), "{told}");
+    support::wait::at_least(began.elapsed(), Duration::from_secs(100));
+    nodes.run_on_n1("baton status | grep 'A failover now loses nothing'");
     let status = format!("{client} --vertical --execute 'SHOW REPLICA STATUS; SELECT @@max_connections'");
     let status = nodes.sh("n2", &status).expect(0).stdout;
     for line in [

@@ -115,31 +115,6 @@ fn set_up_through_join(nodes: &Nodes) {
     assert!(told.ends_with("ended with 0\n"));
 }
 
-#[test]
-#[ignore = "release check"]
-fn it_waits_for_a_slow_startup_of_mariadb() {
-    set_up_with_slow_startup(Flavour::Trixie);
-}
-
-#[test]
-#[ignore = "release check"]
-fn it_waits_for_a_slow_startup_of_mysql() {
-    set_up_with_slow_startup(Flavour::Sid);
-}
-
-fn set_up_with_slow_startup(flavour: Flavour) {
-    let nodes = Nodes::start(2, flavour);
-    // A long SLEEP ends early in a session that has no client.
-    nodes.run_on_n1(
-        r#"yes "DO SLEEP(IF(@@hostname = 'n1', 2, 0));" | head -50 >/etc/mysql/slow.sql
-        printf '[mysqld]\ninit_file=/etc/mysql/slow.sql\n' >/etc/mysql/conf.d/slow.cnf"#,
-    );
-    let began = std::time::Instant::now();
-    nodes.run_on_n1(&nodes.setup(2));
-    assert!(began.elapsed().as_secs() >= 100);
-    nodes.run_on_n1("baton status | grep 'A failover now loses nothing'");
-}
-
 /// Whatever ends the command, the application is served, and the same command goes on.
 #[test]
 #[ignore = "release check"]

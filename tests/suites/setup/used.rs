@@ -34,22 +34,6 @@ fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
     used.check_after_removal();
 }
 
-/// In CI, the production workload takes a used MySQL server through setup, a switchover and `baton verify`.
-#[test]
-#[ignore = "release check"]
-fn a_used_mysql_server_becomes_a_cluster_and_leaves_it() {
-    let used = Used::start(Nodes::start(2, Flavour::Sid), TABLES);
-    let nodes = &used.nodes;
-    used.set_up(&nodes.setup(2));
-    nodes.run_on("n2", "baton verify");
-    members::check_lock(nodes, &nodes.setup(2));
-    nodes.run_on_n1("baton switchover n2 --yes");
-    used.check_application("n2");
-    systemd::return_to_n1(nodes);
-    nodes.run_on_n1("baton remove --all --yes");
-    used.check_after_removal();
-}
-
 #[test]
 #[ignore = "release check"]
 fn a_used_mariadb_server_is_rolled_back_rebooted_backed_up_and_gets_a_third_node() {
@@ -61,15 +45,23 @@ fn a_used_mariadb_server_is_rolled_back_rebooted_backed_up_and_gets_a_third_node
     back_up_and_add_a_node(&used);
 }
 
+/// In CI, the production workload takes a used MySQL server through setup, a switchover and `baton verify`.
 #[test]
 #[ignore = "release check"]
-fn a_used_mysql_server_is_maintained_rebooted_backed_up_and_gets_a_third_node() {
+fn a_used_mysql_server_is_maintained_rebooted_backed_up_gets_a_third_node_and_leaves() {
     let used = Used::start(Nodes::start(3, Flavour::Sid), TABLES);
-    used.set_up(&used.nodes.setup(2));
-    systemd::check_own_unit(&used.nodes, used.client);
+    let nodes = &used.nodes;
+    used.set_up(&nodes.setup(2));
+    nodes.run_on("n2", "baton verify");
+    members::check_lock(nodes, &nodes.setup(2));
+    systemd::check_own_unit(nodes, used.client);
     used.maintain();
     used.check_reboot_and_power_cut();
     back_up_and_add_a_node(&used);
+    nodes.run_on_n1("baton switchover n1 --yes");
+    nodes.write_to_vip();
+    nodes.run_on_n1("baton remove --all --yes");
+    used.check_after_removal();
 }
 
 fn back_up_and_add_a_node(used: &Used) {
