@@ -49,6 +49,11 @@ pub(crate) enum Obstacle {
     Work(WorkKind, String),
     UnreadableReports,
     NoWritablePrimary,
+    /// Pacemaker has a primary, but its server does not tell this node whether it is writable.
+    PrimaryNotQueried {
+        primary: String,
+        error: String,
+    },
     /// With the former primary.
     HandedOver(String),
     /// This node was promoted again after its handover.
@@ -150,7 +155,7 @@ impl Search<'_> {
 
     fn switchover(&mut self, to: &NodeFacts, old: OldPrimary) {
         let Some(from) = self.facts.writable_primary() else {
-            return self.found.push(Obstacle::NoWritablePrimary);
+            return self.found.push(without_writable_primary(self.facts));
         };
         self.manage(from);
         self.manage(to);
@@ -252,6 +257,16 @@ impl Search<'_> {
     }
 }
 
+pub(crate) fn without_writable_primary(facts: &Facts) -> Obstacle {
+    for node in &facts.nodes {
+        if let Some(error) = node.login_error.clone().filter(|_| node.needs_switchover) {
+            let primary = node.name.clone();
+            return Obstacle::PrimaryNotQueried { primary, error };
+        }
+    }
+    Obstacle::NoWritablePrimary
+}
+
 /// Replication from a newer release series to an older one can break at any statement.
 fn older_follower(follower: &NodeFacts, source: &NodeFacts) -> Option<Obstacle> {
     let older = follower.version.clone()?;
@@ -293,6 +308,7 @@ impl Obstacle {
             | Obstacle::Unclean(_)
             | Obstacle::UnreadableReports
             | Obstacle::NoWritablePrimary
+            | Obstacle::PrimaryNotQueried { .. }
             | Obstacle::HandedOver(_)
             | Obstacle::HandoverFailed(_)
             | Obstacle::LoadMovesAlong(_) => true,
@@ -320,6 +336,9 @@ impl fmt::Display for Obstacle {
             Obstacle::Work(kind, node) => format!("On {node}, {kind} is running: wait until it has finished"),
             Obstacle::UnreadableReports => "The agents' reports cannot be read".to_owned(),
             Obstacle::NoWritablePrimary => "There is no writable primary: see `baton explain`".to_owned(),
+            Obstacle::PrimaryNotQueried { primary, error } => {
+                format!("This node cannot log in to the primary {primary} ({error}): see `baton status`")
+            }
             Obstacle::HandedOver(node) => format!(
                 "{node} was slow too, less than a day ago, and there is only one handover. \
                  The load is probably too high for any node"

@@ -55,6 +55,16 @@ fn whatever_blocks_a_switchover_blocks_a_handover() {
 }
 
 #[test]
+fn a_primary_that_rejects_the_login_is_not_called_missing() {
+    let mut facts = pair();
+    facts.nodes[0].is_writable = false;
+    assert_eq!(obstacles(&facts, SWITCHOVER), [Obstacle::NoWritablePrimary]);
+    facts.nodes[0].login_error = Some("this account is locked".to_owned());
+    let refusal = obstacles(&facts, SWITCHOVER)[0].to_string();
+    assert!(refusal.contains("primary n1 (this account is locked)"), "{refusal}");
+}
+
+#[test]
 fn a_doubt_blocks_a_handover_and_no_administrator() {
     let changes: [fn(&mut Facts); 14] = [
         |facts| facts.handed_over_by = Some("n1".to_owned()),

@@ -18,7 +18,7 @@ use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::failover::targets;
 use crate::health::model::{Problem, Summary};
-use crate::health::obstacles::{Action, Facts, Obstacle, OldPrimary, successor};
+use crate::health::obstacles::{Action, Facts, OldPrimary, successor, without_writable_primary};
 use crate::health::summary::summarize;
 use crate::mysql::admin::overview::{FailedAction, Overview};
 use crate::mysql::records::history::{self, Promotion, REQUEST_LASTS};
@@ -96,7 +96,7 @@ pub(crate) fn plan(context: &ClusterContext, wanted: Option<&str>, old: OldPrima
     let refuse = |reason: &str| Ok(Answer::No(format!("{reason}. Nothing was changed.")));
     let facts = facts_for_move(context, &overview);
     let Some(from) = facts.writable_primary().map(|primary| primary.name.clone()) else {
-        return refuse(&Obstacle::NoWritablePrimary.to_string());
+        return refuse(&without_writable_primary(&facts).to_string());
     };
     wanted.map_or(Ok(()), |wanted| context.require(wanted))?;
     if wanted == Some(from.as_str()) {

@@ -229,6 +229,11 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Prints(
                 Replica,
                 "baton switchover {replica} --yes",
+                &[both("cannot log in to the primary {primary}"), both("exit status 1")],
+            )),
+            Expect(Prints(
+                Primary,
+                "baton switchover {replica} --yes",
                 &[both("the other nodes cannot log in there"), both("exit status 1")],
             )),
             Sql(Primary, both("ALTER USER baton_replica@'%' ACCOUNT UNLOCK")),
