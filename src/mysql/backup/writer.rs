@@ -174,3 +174,51 @@ impl Segment {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mysql::backup::events::Events;
+
+    const GTID_LIST: u8 = 163;
+
+    /// The segment's contents after these events.
+    fn archived(events: &[&Event]) -> Vec<u8> {
+        let directory = tempfile::tempdir().unwrap();
+        let segment = Segment {
+            file: directory.path().join("00000001.bin"),
+            ..Segment::default()
+        };
+        let mut writer = Writer::new(segment, None);
+        writer.segment.since = clock::unix_seconds();
+        for event in events {
+            writer.add(event).unwrap();
+        }
+        writer.sync().unwrap();
+        std::fs::read(&writer.segment.file).unwrap()
+    }
+
+    #[test]
+    fn a_gtid_list_after_the_first_gtid_does_not_cut_its_transaction_short() {
+        let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/binlog/mariadb-10.11.bin");
+        let mut file = Events::open_file(&fixture).unwrap();
+        let mut events = vec![Event::whole(file.description.bytes().to_vec())];
+        while let Some(event) = file.next().unwrap() {
+            events.push(event);
+        }
+        let list = events.iter().find(|event| event.kind() == GTID_LIST).unwrap();
+        let first_gtid = events.iter().position(|event| event.gtid().is_some()).unwrap();
+
+        let usual: Vec<&Event> = events.iter().collect();
+        let mut after_rebuild = usual.clone();
+        after_rebuild.insert(first_gtid + 1, list);
+        let expected = archived(&usual);
+        let rest_of_transaction = events[first_gtid + 1].bytes();
+        assert!(
+            expected
+                .windows(rest_of_transaction.len())
+                .any(|bytes| bytes == rest_of_transaction)
+        );
+        assert_eq!(archived(&after_rebuild), expected);
+    }
+}
