@@ -23,9 +23,9 @@ case ${LAB_FLAVOUR:?is not set} in
         offered+=(mariadb-backup mariadb-plugin-cracklib-password-check resource-agents bc)
         ;;
 esac
-# For the tests of the web site and of a stock fence agent. Debian 12 has neither this theme nor a package for each agent.
+# For the tests of the web site, of the tutorial and of a stock fence agent. Debian 12 has neither this theme nor a package for each agent.
 if [[ $LAB_FLAVOUR == trixie ]]; then
-    offered+=(wordpress wordpress-theme-twentytwentyfive apache2 libapache2-mod-php lsyncd rsync fence-agents-docker)
+    offered+=(wordpress wordpress-theme-twentytwentyfive apache2 libapache2-mod-php lsyncd rsync ipmitool fence-agents-docker)
     # For the tests of what a virtual machine comes with, and of the playbook.
     offered+=(cloud-init ufw apparmor ansible-core)
 fi

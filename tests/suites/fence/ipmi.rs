@@ -1,15 +1,12 @@
 //! The backend ipmi against OpenIPMI's simulator of a management board.
 
 use std::net::UdpSocket;
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use support::bmc::Bmc;
 use support::server::{SOON, free_port};
 use support::wait::scaled;
 use support::{bench, eventually};
-use tempfile::TempDir;
 
 use super::harness::{Ended, LONGEST_POWER_TIMEOUT, fence, power_timeout};
 
@@ -27,54 +24,20 @@ case "$2 $3" in
 esac
 "#;
 
-const COMMANDS: &str =
-    "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02 persist_sdr\nmc_enable 0x20\n";
-
 struct Board {
-    directory: TempDir,
+    bmc: Bmc,
     port: u16,
-    process: Child,
 }
 
 impl Board {
     fn start() -> Board {
-        let directory = tempfile::tempdir().unwrap();
         let port = free_port();
-        let path = |name: &str| directory.path().join(name).display().to_string();
-        let configuration = format!(
-            "name \"board\"\nset_working_mc 0x20\nstartlan 1\naddr 127.0.0.1 {port}\npriv_limit admin\n\
-             allowed_auths_admin md5\nguid 00112233445566778899aabbccddeeff\nendlan\nchassis_control \"{} 0x20\"\n\
-             user 2 true \"fence\" \"s3cret\" admin 10 md5\nuser 3 true \"guest\" \"s3cret\" user 10 md5\n",
-            path("control")
-        );
-        for (name, text) in [
-            ("control", POWER),
-            ("power", "1"),
-            ("delay", "0"),
-            ("commands", COMMANDS),
-            ("configuration", &configuration),
-        ] {
-            std::fs::write(path(name), text).unwrap();
-        }
-        std::fs::set_permissions(path("control"), std::fs::Permissions::from_mode(0o755)).unwrap();
-        let process = Command::new("ipmi_sim")
-            .args(["--nostdio", "--nopersist", "--state-dir", &path("state")])
-            .args([
-                "--config-file",
-                &path("configuration"),
-                "--command-file",
-                &path("commands"),
-            ])
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("these tests need OpenIPMI's simulator: install openipmi");
         let board = Board {
-            directory,
+            bmc: Bmc::start("127.0.0.1", port, POWER),
             port,
-            process,
         };
+        board.set("power", "1");
+        board.set("delay", "0");
         eventually("an answer of the simulator", SOON, || {
             (board.ask("status", "").code() == 0).then_some(())
         });
@@ -93,20 +56,12 @@ impl Board {
     }
 
     fn set(&self, name: &str, text: &str) {
-        std::fs::write(self.directory.path().join(name), text).unwrap();
+        std::fs::write(self.bmc.path(name), text).unwrap();
     }
 
     fn orders(&self) -> String {
-        let path: &Path = self.directory.path();
-        let orders = std::fs::read_to_string(path.join("orders")).unwrap_or_default();
+        let orders = std::fs::read_to_string(self.bmc.path("orders")).unwrap_or_default();
         orders.split_whitespace().collect()
-    }
-}
-
-impl Drop for Board {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 
@@ -213,8 +168,7 @@ fn a_board_that_says_nothing_or_nonsense_is_not_off() {
     for action in ["off", "status"] {
         assert_eq!(board.ask(action, more).code(), 1, "{action}");
     }
-    board.process.kill().unwrap();
-    board.process.wait().unwrap();
+    board.bmc.stop();
     for action in ["off", "status", "monitor"] {
         let ended = board.ask(action, more);
         assert_eq!(ended.code(), 1, "{action}");

@@ -5,15 +5,24 @@ use super::*;
 
 const PAGE: &str = include_str!("../../../docs/migration.md");
 
-/// The code blocks between a heading of the manual and the next one, as scripts for the lab that ask no questions.
-pub(super) fn scripts<const N: usize>(nodes: &Nodes, page: &str, heading: &str) -> [String; N] {
+/// The code blocks between a heading of the manual and the next one, with the lab's names and addresses.
+pub(super) fn blocks<const N: usize>(nodes: &Nodes, page: &str, heading: &str) -> [String; N] {
     let (_, section) = page.split_once(&format!("\n## {heading}\n")).unwrap();
     let section = section.split("\n## ").next().unwrap();
-    let mut scripts = Vec::new();
+    let mut blocks = Vec::new();
     for block in section.split("```").skip(1).step_by(2) {
+        let (_language, text) = block.split_once('\n').unwrap();
+        blocks.push(in_lab(nodes, text));
+    }
+    blocks.try_into().unwrap()
+}
+
+/// The same as scripts that ask no questions.
+pub(super) fn scripts<const N: usize>(nodes: &Nodes, page: &str, heading: &str) -> [String; N] {
+    blocks(nodes, page, heading).map(|block| {
         let mut script = "set -e; export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1".to_owned();
-        for line in block.lines().skip(1) {
-            script += &format!("\n{}", in_lab(nodes, line));
+        for line in block.lines() {
+            script += &format!("\n{line}");
             if line.starts_with("baton setup") && !line.contains("--without-drill") {
                 script += " --without-drill";
             }
@@ -21,9 +30,8 @@ pub(super) fn scripts<const N: usize>(nodes: &Nodes, page: &str, heading: &str) 
                 script += " --yes";
             }
         }
-        scripts.push(script);
-    }
-    scripts.try_into().unwrap()
+        script
+    })
 }
 
 /// Replaces the manual's host names and addresses.

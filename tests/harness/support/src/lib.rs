@@ -9,6 +9,7 @@
 #![allow(clippy::new_without_default, reason = "a fixture is not a default value")]
 
 pub mod bench;
+pub mod bmc;
 pub mod cloud_api;
 pub mod family;
 pub mod mount;
