@@ -200,7 +200,7 @@ impl<'a> Fixture<'a> {
         if !report.broken().is_empty() {
             return Err(report.told(self.screen));
         }
-        self.screen.say(&report.summary());
+        self.screen.say(&report.told(self.screen));
         Ok(())
     }
 

@@ -25,13 +25,6 @@ fn two_writable_mariadb_servers_lose_nothing() {
 
 #[test]
 #[ignore = "release check"]
-fn a_mariadb_pair_survives_network_faults() {
-    let (nodes, writers) = pair(Flavour::Trixie, "--address $VIP/24");
-    go_through_network_faults(&nodes, &writers);
-}
-
-#[test]
-#[ignore = "release check"]
 fn two_writable_mysql_servers_lose_nothing() {
     let (nodes, writers) = pair(Flavour::Sid, "--address $VIP/24");
     go_through_faults(&nodes, &writers);

@@ -79,7 +79,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "only-replica-frozen",
         story: "SIGSTOP to the server of the only replica: the primary continues before Pacemaker restarts it",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             FORGET_STALLS,
@@ -91,7 +91,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "only-replica-restarted",
         story: "the only replica goes into standby and comes back: no commit waits for it",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[soak(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 1,
         script: &[
             FORGET_STALLS,

@@ -2,7 +2,7 @@
 
 use lab::family::{Family, Words, both};
 
-use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use super::{DEBIAN_12, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
 use crate::script::Expect::{Prints, Whole};
 use crate::script::Step::{self, Baton, Cluster, Expect, In, Shell, Sql};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -114,7 +114,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "rebuild-unasked",
         story: "somebody writes on a replica, and the cluster is told to mend that by itself",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             FORGET_OLD,

@@ -67,7 +67,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "own-tables-only-on-primary",
         story: "only the primary has baton's tables, as release 1.1.0 leaves them: it replicates their definitions",
-        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[
             Shell(Primary, both("systemctl stop baton-maintenance")),
