@@ -58,6 +58,12 @@ pub(crate) enum Error {
     /// The world is not as it must be after acting, or forbids going on; the text says what, where and what to do.
     #[error("{0}")]
     State(String),
+    /// A fence device or a cloud will not carry out the request, and repeating it would not help.
+    #[error("{0}")]
+    Refused(String),
+    /// The database server has exited during its startup.
+    #[error("{0}")]
+    ServerExited(String),
     /// The server cannot start until its data is copied from another node.
     #[error("{0}")]
     NeedsRebuild(String),

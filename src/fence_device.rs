@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use crate::cloud;
-use crate::cluster::configuration::Resource;
+use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::crm::{Pairs, pairs};
+use crate::cluster::fencing;
 use crate::error::{During, Error, Result};
 use crate::platform::install::RUNNING;
 use crate::redact::scrub::Scrubber;
@@ -165,8 +166,8 @@ impl FenceDevice {
     }
 
     /// Whether the device reports the node as powered off.
-    pub(crate) fn reports_off(&self, node: &str) -> Result<bool> {
-        let output = self.call(&self.status_request(node))?;
+    pub(crate) fn reports_off(&self, node: &str, deadline: Deadline) -> Result<bool> {
+        let output = self.call(&self.status_request(node), deadline.within(STATUS_LIMIT))?;
         match output.status.code() {
             Some(0) => Ok(false),
             Some(2) if output.stdout.contains("OFF") => Ok(true),
@@ -177,7 +178,8 @@ impl FenceDevice {
     /// Runs the device's monitor action on this node, wherever Pacemaker has started the device.
     pub(crate) fn monitor(&self) -> Result<()> {
         let action = self.option("pcmk_monitor_action").unwrap_or("monitor");
-        let output = self.call(&format!("{}action={action}\n", self.agent_options()))?;
+        let request = format!("{}action={action}\n", self.agent_options());
+        let output = self.call(&request, Deadline::after(STATUS_LIMIT))?;
         if output.status.success() {
             Ok(())
         } else {
@@ -205,9 +207,9 @@ impl FenceDevice {
 
     /// Runs the agent with this process's environment. The service reads the same environment files as Pacemaker, in which an agent may
     /// find its proxy or its SBD device.
-    fn call(&self, request: &str) -> Result<Output> {
+    fn call(&self, request: &str, deadline: Deadline) -> Result<Output> {
         let command = self.command().with_own_environment();
-        command.run_with(request.as_bytes(), Deadline::after(STATUS_LIMIT))
+        command.run_with(request.as_bytes(), deadline)
     }
 
     fn failure(&self, output: &Output) -> Error {
@@ -240,6 +242,60 @@ impl FenceDevice {
         }
         request + &format!("nodename={node}\naction=status\n")
     }
+}
+
+/// The enabled devices that may be able to fence `target`.
+pub(crate) fn devices_for(cib: &Configuration, target: &str) -> Vec<Resource> {
+    let mut devices = cib.resources();
+    devices.retain(|resource| {
+        let device = FenceDevice::of(resource);
+        let role = resource.meta.get("target-role");
+        let is_disabled = role.is_some_and(|role| role.eq_ignore_ascii_case("stopped"));
+        resource.is_fence_device() && !is_disabled && (device.fences(target) || !device.names_nodes())
+    });
+    devices
+}
+
+/// Whether these devices are enough to fence `target`: all of one level, or any one if it has no levels.
+pub(crate) fn suffice(cib: &Configuration, target: &str, devices: &[String]) -> bool {
+    let mut levels = fencing::levels(cib);
+    levels.retain(|level| level.target == target);
+    if levels.is_empty() {
+        return !devices.is_empty();
+    }
+    levels
+        .iter()
+        .any(|level| level.devices.iter().all(|id| devices.contains(id)))
+}
+
+/// What a node's fence devices say about its power.
+#[derive(Debug)]
+pub(crate) enum Power {
+    Off,
+    /// The ID of the device that says so.
+    On(String),
+    Unknown(String),
+}
+
+/// Queries one device after the other, because a BMC loses power together with its server.
+pub(crate) fn power_of(cib: &Configuration, node: &str, deadline: Deadline) -> Power {
+    let mut power = Power::Unknown("no fence device can report its power state".to_owned());
+    let mut reporting_off = Vec::new();
+    for resource in devices_for(cib, node) {
+        let device = FenceDevice::of(&resource);
+        if !device.is_callable() || device.is_manual() {
+            continue;
+        }
+        match device.reports_off(node, deadline) {
+            Ok(true) => reporting_off.push(resource.id),
+            Ok(false) => power = Power::On(resource.id),
+            Err(error) => power = Power::Unknown(format!("{}: {error}", resource.id)),
+        }
+        if suffice(cib, node, &reporting_off) {
+            return Power::Off;
+        }
+    }
+    power
 }
 
 fn printed(output: &Output) -> String {

@@ -156,7 +156,7 @@ fn retry<T>(deadline: Deadline, mut request: impl FnMut(Deadline) -> Answer<T>) 
 
 fn if_missing<T>(answer: Answer<T>, message: &str) -> Answer<T> {
     match answer {
-        Err(Failure::Missing(_)) => Err(Failure::Final(Error::State(message.to_owned()))),
+        Err(Failure::Missing(_)) => Err(Failure::Final(Error::Refused(message.to_owned()))),
         other => other,
     }
 }

@@ -144,7 +144,7 @@ impl Client {
         if action.status == self.conventions.done {
             return Ok(Some(()));
         }
-        Err(Failure::Final(Error::State(format!(
+        Err(Failure::Final(Error::Refused(format!(
             "{} action {} ({}) finished with status \"{}\"; see the provider's console for the cause",
             self.conventions.name, action.id, action.kind, action.status
         ))))
@@ -221,7 +221,7 @@ impl Client {
             404 => Failure::Missing(error),
             429 => Failure::Later(wait(response), error),
             409 | 423 | 500..=599 => Failure::Later(Duration::ZERO, error),
-            _ => Failure::Final(Error::State(error.to_string())),
+            _ => Failure::Final(Error::Refused(error.to_string())),
         }
     }
 }
@@ -269,7 +269,7 @@ pub(super) fn page_query(page: u32, name: Option<&str>) -> String {
 /// Refuses an address whose region or zone differs from the machine's. The API's documents need not have either.
 pub(super) fn require_same(area: &str, address: &serde_json::Value, machine: &serde_json::Value) -> Answer<()> {
     match (address.as_str(), machine.as_str()) {
-        (Some(address), Some(machine)) if address != machine => Err(Failure::Final(Error::State(format!(
+        (Some(address), Some(machine)) if address != machine => Err(Failure::Final(Error::Refused(format!(
             "the address is in the {area} {address}, but this server is in {machine}: use one {area} for the address and all \
              database nodes"
         )))),
@@ -288,7 +288,7 @@ pub(super) fn pages<T>(mut page: impl FnMut(u32) -> Answer<(Vec<T>, bool)>) -> A
         }
     }
     // Part of a list could hide the second machine with a name.
-    Err(Failure::Final(Error::State(format!(
+    Err(Failure::Final(Error::Refused(format!(
         "the cloud's list has more than {MOST_PAGES} pages"
     ))))
 }
@@ -296,7 +296,7 @@ pub(super) fn pages<T>(mut page: impl FnMut(u32) -> Answer<(Vec<T>, bool)>) -> A
 /// An id for the JSON of a cloud that counts its machines.
 pub(super) fn number(id: &str) -> Answer<u64> {
     let wrong = |_| {
-        Failure::Final(Error::State(format!(
+        Failure::Final(Error::Refused(format!(
             "\"{id}\" is not a valid server ID: it must be a number"
         )))
     };

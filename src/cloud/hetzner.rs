@@ -97,7 +97,7 @@ impl Api {
                 .get(&format!("/floating_ips?per_page=50&page={page}"), deadline)?;
             Ok((floating_ips, has_next(&meta)))
         })?;
-        let missing = || Failure::Missing(Error::State(format!("floating IP {ip} was not found")));
+        let missing = || Failure::Missing(Error::Refused(format!("floating IP {ip} was not found")));
         all.into_iter().find(|floating| floating.is(ip)).ok_or_else(missing)
     }
 }

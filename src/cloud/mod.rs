@@ -309,7 +309,7 @@ mod tests {
             }
         });
         assert_eq!(found.unwrap(), 3);
-        let no = || Failure::Final(Error::State("no".to_owned()));
+        let no = || Failure::Final(Error::Refused("no".to_owned()));
         let refused: Result<()> = patiently("it", deadline, |_| Err(no()));
         assert_eq!(refused.unwrap_err().to_string(), "no");
     }

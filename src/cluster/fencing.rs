@@ -67,15 +67,27 @@ pub(crate) fn levels(cib: &Configuration) -> Vec<Level> {
     levels
 }
 
+/// The fields of a database's epoch that fencing needs.
+#[derive(serde::Deserialize)]
+struct Epoch {
+    node: String,
+    required: usize,
+}
+
+fn epoch_of(cib: &Configuration, resource: &Resource) -> Option<Epoch> {
+    cib.stored(&format!("baton-{}-epoch", resource.id)).ok()?
+}
+
+/// Whether `node` is the one that was promoted last.
+pub(crate) fn is_last_primary(cib: &Configuration, node: &str) -> bool {
+    let is_primary_of = |resource| epoch_of(cib, resource).is_some_and(|epoch| epoch.node == node);
+    cib.resources().iter().any(is_primary_of)
+}
+
 /// A primary that has fallen back to asynchronous replication, so that no other node could be promoted in its place.
 pub(crate) fn irreplaceable_primary(cib: &Configuration) -> Option<String> {
-    #[derive(serde::Deserialize)]
-    struct Epoch {
-        node: String,
-        required: usize,
-    }
     cib.resources().iter().find_map(|resource| {
-        let epoch: Epoch = cib.stored(&format!("baton-{}-epoch", resource.id)).ok()??;
+        let epoch = epoch_of(cib, resource)?;
         let is_set = |name: &str, value: &str| resource.parameters.get(name).is_some_and(|actual| actual == value);
         let accepts_loss = is_set("loss", "bounded") || is_set("replication", "async");
         (epoch.required == 0 && !accepts_loss).then_some(epoch.node)

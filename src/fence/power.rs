@@ -179,7 +179,7 @@ fn order_on(device: &mut LoggedDevice<'_>, plug: &str, limits: &Limits, deadline
 pub(crate) fn is_final(error: &Error) -> bool {
     matches!(
         error.cause(),
-        Error::Parameter { .. } | Error::NotInstalled { .. } | Error::NoPermission { .. } | Error::State(_)
+        Error::Parameter { .. } | Error::NotInstalled { .. } | Error::NoPermission { .. } | Error::Refused(_)
     )
 }
 

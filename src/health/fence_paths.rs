@@ -1,11 +1,9 @@
 //! Which nodes cannot use the fence devices of their peers. Each node's `baton maintain` checks and publishes that.
 
 use super::model::Problem;
-use crate::cluster::configuration::{Configuration, Resource};
-use crate::cluster::fencing;
 use crate::code::Code;
 use crate::context::ClusterContext;
-use crate::fence_device::FenceDevice;
+use crate::fence_device::{FenceDevice, devices_for, suffice};
 use crate::keys;
 
 /// The node attribute with the IDs of the devices that fail on a node, separated by spaces.
@@ -16,18 +14,6 @@ pub(crate) fn attribute(context: &ClusterContext) -> String {
 pub(crate) fn failing_on<'a>(context: &'a ClusterContext, node: &str) -> Vec<&'a str> {
     let ids = context.configuration.transient(node, &attribute(context));
     ids.unwrap_or_default().split_whitespace().collect()
-}
-
-/// The enabled devices that may be able to fence `target`.
-pub(crate) fn devices_for(cib: &Configuration, target: &str) -> Vec<Resource> {
-    let mut devices = cib.resources();
-    devices.retain(|resource| {
-        let device = FenceDevice::of(resource);
-        let role = resource.meta.get("target-role");
-        let is_disabled = role.is_some_and(|role| role.eq_ignore_ascii_case("stopped"));
-        resource.is_fence_device() && !is_disabled && (device.fences(target) || !device.names_nodes())
-    });
-    devices
 }
 
 /// Whether a failing device leaves the other nodes without a way to power `target` off.
@@ -56,18 +42,6 @@ pub(super) fn all_fail_for(context: &ClusterContext, target: &str) -> bool {
         }
     }
     has_failure && !suffice(cib, target, &working)
-}
-
-/// Whether these devices are enough to fence `target`: all of one level, or any one if it has no levels.
-pub(crate) fn suffice(cib: &Configuration, target: &str, devices: &[String]) -> bool {
-    let mut levels = fencing::levels(cib);
-    levels.retain(|level| level.target == target);
-    if levels.is_empty() {
-        return !devices.is_empty();
-    }
-    levels
-        .iter()
-        .any(|level| level.devices.iter().all(|id| devices.contains(id)))
 }
 
 pub(super) fn problems(context: &ClusterContext) -> Vec<Problem> {

@@ -264,6 +264,8 @@ impl Error {
             | Error::Unexpected { .. }
             | Error::Kernel { .. }
             | Error::Unreadable { .. }
+            | Error::Refused(_)
+            | Error::ServerExited(_)
             | Error::NeedsRebuild(_)
             | Error::BadCopy(_)
             | Error::PreparedTransactions(_)

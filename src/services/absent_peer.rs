@@ -7,13 +7,15 @@ use std::time::Duration;
 use crate::cluster::status::Status;
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
-use crate::fence_device::FenceDevice;
-use crate::health::fence_paths;
+use crate::fence_device::{Power, power_of};
 use crate::mysql::admin::lone_boot::{LoneBoot, powered_on_peer};
 use crate::operations::loss::cancel_wait_for_all;
 use crate::output;
+use crate::sys::deadline::Deadline;
 
 const FENCING_TIMEOUT: Duration = Duration::from_secs(120);
+/// For all of the peer's fence devices together.
+const POWER_QUERY_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Why Pacemaker does not fence the absent peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,26 +76,13 @@ fn decide(status: &Status, resource: &str, own_name: &str) -> Option<(String, Bl
     Some((peer.name.clone(), blocker))
 }
 
-/// Fails unless the fence devices report the peer as off. If a device does not respond, the next one is queried, because a BMC
-/// loses power together with its server.
+/// Fails unless the fence devices report the peer as off.
 fn require_off(context: &ClusterContext, peer: &str) -> Result<()> {
-    let confirm = format!("If you have verified that it is off: baton confirm-off {peer}");
-    let mut cause = format!("no fence device can report its power state. {confirm}");
-    let mut reporting_off = Vec::new();
-    for resource in fence_paths::devices_for(&context.configuration, peer) {
-        let device = FenceDevice::of(&resource);
-        if !device.is_callable() || device.is_manual() {
-            continue;
-        }
-        match device.reports_off(peer) {
-            Ok(true) => reporting_off.push(resource.id),
-            Ok(false) => cause = format!("{} reports it as powered on. {}", resource.id, powered_on_peer(peer)),
-            Err(error) => cause = format!("{}: {error}. {confirm}", resource.id),
-        }
-        if fence_paths::suffice(&context.configuration, peer, &reporting_off) {
-            return Ok(());
-        }
-    }
+    let cause = match power_of(&context.configuration, peer, Deadline::after(POWER_QUERY_TIMEOUT)) {
+        Power::Off => return Ok(()),
+        Power::On(device) => format!("{device} reports it as powered on. {}", powered_on_peer(peer)),
+        Power::Unknown(why) => format!("{why}. If you have verified that it is off: baton confirm-off {peer}"),
+    };
     Err(Error::State(format!("waiting until {peer} joins or is off: {cause}")))
 }
 

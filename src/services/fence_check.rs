@@ -8,7 +8,7 @@ use crate::cluster::Cluster;
 use crate::cluster::configuration::Resource;
 use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::Result;
-use crate::fence_device::FenceDevice;
+use crate::fence_device::{FenceDevice, devices_for};
 use crate::health::fence_paths;
 use crate::ocf::params::parse_time;
 use crate::output;
@@ -112,7 +112,7 @@ fn devices_of_peers(context: &ClusterContext) -> BTreeMap<String, (FenceDevice, 
     let cib = &context.configuration;
     let mut devices = BTreeMap::new();
     for peer in cib.nodes().iter().filter(|node| **node != context.own_name) {
-        for resource in fence_paths::devices_for(cib, peer) {
+        for resource in devices_for(cib, peer) {
             let device = FenceDevice::of(&resource);
             let interval = interval(&resource);
             if device.is_callable() && cib.nodes_for(&resource.id).contains(&context.own_name) {

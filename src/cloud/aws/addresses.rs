@@ -128,7 +128,7 @@ impl Address<'_> {
 
     fn elastic_ip(&self) -> Answer<Element> {
         let found = self.elastic_ips(&[("PublicIp.1", &self.ip.to_string())])?.pop();
-        found.ok_or_else(|| Failure::Missing(Error::State(format!("Elastic IP {} was not found", self.ip))))
+        found.ok_or_else(|| Failure::Missing(Error::Refused(format!("Elastic IP {} was not found", self.ip))))
     }
 
     fn route_table(&self, id: &str) -> Answer<Element> {
@@ -306,7 +306,7 @@ fn other_target(route: &Element) -> Option<&str> {
 }
 
 fn refuse<T>(message: String) -> Answer<T> {
-    Err(Failure::Final(Error::State(message)))
+    Err(Failure::Final(Error::Refused(message)))
 }
 
 #[cfg(test)]

@@ -51,7 +51,7 @@ impl Ec2 {
 
     pub(super) fn instance(&self, id: &str, deadline: Deadline) -> Answer<Machine> {
         let found = self.instances(&[("InstanceId.1", id)], deadline)?.pop();
-        found.ok_or_else(|| Failure::Missing(Error::State(format!("Amazon EC2 has no instance {id}"))))
+        found.ok_or_else(|| Failure::Missing(Error::Refused(format!("Amazon EC2 has no instance {id}"))))
     }
 
     /// Without terminated instances, which keep their name for a while after they have been replaced.

@@ -218,7 +218,7 @@ fn rejection(action: &str, response: &Response, credentials: &Credentials) -> Re
         ("InvalidInstanceID.NotFound" | "InvalidAddress.NotFound", _) => Failure::Missing(unexpected(said)),
         _ if TRANSIENT.contains(&code) => Failure::Later(Duration::ZERO, unexpected(said)),
         (_, 200 | 500..) => Failure::Later(Duration::ZERO, unexpected(said)),
-        _ => Failure::Final(Error::State(format!("Amazon EC2 refused {action}: {said}"))),
+        _ => Failure::Final(Error::Refused(format!("Amazon EC2 refused {action}: {said}"))),
     };
     let code = code.to_owned();
     Rejection { code, failure }

@@ -62,7 +62,7 @@ impl Post<'_> {
 }
 
 fn mac(key: &[u8], text: &str) -> Result<sha2::digest::Output<Sha256>> {
-    let mac = Hmac::<Sha256>::new_from_slice(key).map_err(|error| Error::State(error.to_string()))?;
+    let mac = Hmac::<Sha256>::new_from_slice(key).map_err(|error| Error::Refused(error.to_string()))?;
     Ok(mac.chain_update(text).finalize().into_bytes())
 }
 

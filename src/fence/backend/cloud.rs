@@ -139,7 +139,7 @@ impl Machines {
         let now = self.by_id(&id, deadline)?;
         let is_named = |machine: &Machine| self.cloud.is_id(plug) || machine.name == plug;
         now.filter(is_named).ok_or_else(|| {
-            Error::State(format!(
+            Error::Refused(format!(
                 "{plug} was server {id} at {}, but that server has just been deleted or renamed; this does not prove \
                  that the node is off",
                 self.cloud.name()
@@ -159,7 +159,7 @@ impl Machines {
         let mut found = machines.into_iter().filter(|machine| machine.name == plug);
         match (found.next(), found.next()) {
             (Some(machine), None) => Ok(machine),
-            (Some(_), Some(_)) => Err(Error::State(format!(
+            (Some(_), Some(_)) => Err(Error::Refused(format!(
                 "{} has several servers named {plug}: use the server ID as the plug",
                 self.cloud.name()
             ))),
@@ -182,7 +182,7 @@ impl Machines {
     }
 
     fn missing(&self, plug: &str) -> Error {
-        Error::State(format!(
+        Error::Refused(format!(
             "{} has no server {plug} that is visible to this token; this does not prove that the node is off: check \
              plug, pcmk_host_map and the token",
             self.cloud.name()
@@ -210,7 +210,7 @@ impl Machines {
         };
         match self.api.power_loss(&me, within).map_err(Error::from) {
             Ok(None) => Ok(()),
-            Ok(Some(action)) => Err(Error::State(format!(
+            Ok(Some(action)) => Err(Error::Refused(format!(
                 "this node (server {me}) is itself being powered off by action {} ({}); refusing to fence another \
                  node",
                 action.id, action.kind
@@ -227,7 +227,7 @@ impl Machines {
     fn failed_order(&mut self, id: &str, deadline: Deadline) -> Option<Error> {
         let mut action = self.orders.remove(id)?;
         match self.ask(|api| api.progress(&mut action, deadline)) {
-            Err(error @ Error::State(_)) => Some(error),
+            Err(error @ Error::Refused(_)) => Some(error),
             // Not known yet, or done: the state will follow.
             Ok(_) | Err(_) => {
                 self.orders.insert(id.to_owned(), action);
@@ -280,7 +280,7 @@ impl FenceDevice for Machines {
         let action = self.ask(|api| api.switch(&id, power, deadline));
         let action = action.map_err(|error| match error {
             // Whether it lasts, the next look at the state says: it may be off already.
-            Error::State(got) => self.unexpected(got),
+            Error::Refused(got) => self.unexpected(got),
             other => other,
         })?;
         self.orders.insert(id, action);

@@ -119,7 +119,7 @@ impl Docker {
         };
         let now = self.inspect(&id, deadline)?;
         now.filter(|container| container.id == id && container.is_named(plug)).ok_or_else(|| {
-            Error::State(format!(
+            Error::Refused(format!(
                 "{plug} was container {} of Docker at {}, but that container has just been deleted or renamed; this \
                  does not prove that the node is off",
                 id.get(..SHORT_ID).unwrap_or(&id),
@@ -169,7 +169,7 @@ impl Docker {
     }
 
     fn missing(&self, plug: &str) -> Error {
-        Error::State(format!(
+        Error::Refused(format!(
             "Docker at {} has no container {plug}; this does not prove that the node is off: check plug, \
              pcmk_host_map, and whether this is the right host",
             self.server.name()

@@ -83,7 +83,7 @@ impl Libvirt {
             return Ok(output.stdout);
         }
         if output.stderr.contains(UNKNOWN) {
-            return Err(Error::State(format!(
+            return Err(Error::Refused(format!(
                 "{} has no domain {plug}; this does not prove that the node is off: check plug, pcmk_host_map, and \
                  whether the domain is persistent",
                 self.uri

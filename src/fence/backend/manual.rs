@@ -30,7 +30,7 @@ impl FenceDevice for Person {
     fn switch(&mut self, plug: &str, to: State, _: Deadline) -> Result<()> {
         match to {
             State::On => Ok(()),
-            State::Off => Err(Error::State(format!(
+            State::Off => Err(Error::Refused(format!(
                 "no fence device can power off {plug}: make sure that it is off, then run: baton confirm-off {plug}"
             ))),
         }

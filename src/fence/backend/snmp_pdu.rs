@@ -171,7 +171,7 @@ impl Pdu {
         let id = self.variable("snmpget", &[SYS_OBJECT_ID], "OID", deadline)?;
         let model = recognised(&id).ok_or_else(|| {
             let known = MODELS.map(|model| model.name).join(", ");
-            Error::State(format!(
+            Error::Refused(format!(
                 "{} identifies itself as {id}, which is not a supported model; supported: {known}",
                 self.name
             ))
@@ -181,7 +181,7 @@ impl Pdu {
 
     fn refused(&self, said: &str) -> Error {
         if LASTING.iter().any(|words| said.contains(words)) {
-            return Error::State(format!(
+            return Error::Refused(format!(
                 "{} has no such outlet, or denies access to it ({said}); this does not prove that the node is off: \
                  check plug, pcmk_host_map and the credentials",
                 self.name

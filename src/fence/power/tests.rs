@@ -71,7 +71,7 @@ impl FenceDevice for Fake {
             scripts.0.remove(0);
         }
         match look {
-            Is(_) if self.gives_up => Ok(Status::OrderFailed(Error::State("cancelled".to_owned()))),
+            Is(_) if self.gives_up => Ok(Status::OrderFailed(Error::Refused("cancelled".to_owned()))),
             Is(state) => Ok(Status::Is(state)),
             Garbage => Err(Error::Unexpected {
                 from: "fake".to_owned(),
@@ -81,7 +81,7 @@ impl FenceDevice for Fake {
                 deadline.pause(deadline.remaining());
                 Err(deadline.timeout("an answer"))
             }
-            NoSuchPlug => Err(Error::State(format!("no plug {plug}"))),
+            NoSuchPlug => Err(Error::Refused(format!("no plug {plug}"))),
         }
     }
 

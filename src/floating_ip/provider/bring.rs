@@ -92,7 +92,7 @@ impl Bringing<'_> {
             Ok(None) => Ok(None),
             Err(Failure::Later(wait, error)) => Err(Failure::Later(wait, error)),
             // The order itself failed: the next look gives it again.
-            Err(Failure::Final(Error::State(text))) => {
+            Err(Failure::Final(Error::Refused(text))) => {
                 log::warning(&text);
                 self.accepted = None;
                 self.trouble = Some(text.clone());

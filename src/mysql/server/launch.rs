@@ -90,7 +90,7 @@ impl Launched {
         if words.contains(error_log::PREPARED_TRANSACTIONS) {
             return Error::NeedsRebuild(reason);
         }
-        Error::State(reason)
+        Error::ServerExited(reason)
     }
 }
 
@@ -139,7 +139,9 @@ pub(crate) fn launch(context: &Context, config: &Config, recovery: Recovery) -> 
     match (server, recovery) {
         // Crash recovery refuses to remove statements that cannot be undone, such as DDL. In that case the server starts with them, and
         // the comparison with the primary decides about the node.
-        (Err(error @ (Error::State(_) | Error::NeedsRebuild(_))), Recovery::Truncate) if nothing_runs(config)? => {
+        (Err(error @ (Error::ServerExited(_) | Error::NeedsRebuild(_))), Recovery::Truncate)
+            if nothing_runs(config)? =>
+        {
             log::warning(&format!(
                 "the server cannot remove its uncommitted transactions ({error}): starting it without removing them"
             ));

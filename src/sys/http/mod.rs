@@ -249,7 +249,7 @@ impl Server {
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         let host = if self.peer().is_some() { &self.name } else { "localhost" };
         let request = request.build(scheme, host, &self.base).ok_or_else(|| {
-            Error::State(format!(
+            Error::Refused(format!(
                 "a request to {host} was not sent: its path or a header contains an invalid character"
             ))
         })?;

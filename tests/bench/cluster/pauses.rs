@@ -20,7 +20,7 @@ const CRASH: &str = "server-killed";
 const TARGETS: [(&str, u8, u64); 16] = [
     (CRASH, 2, 700),
     ("switchover-drained", 2, 1_500),
-    ("power-off", 2, 13_000),
+    ("power-off", 2, 10_000),
     ("pair-primary-isolated", 2, 13_000),
     ("primary-keeps-only-corosync", 2, 13_000),
     ("pair-replica-powered-off", 2, 11_000),

@@ -164,8 +164,8 @@ fn the_recipe_passes_the_checks_and_fences_the_right_vm() {
     assert!(web1.options.iter().all(|(name, value)| is_public(name, value)));
     fence(&web1, "reboot", "web1").unwrap();
     fence(&web2, "off", "web2").unwrap();
-    assert!(!web1.reports_off("web1").unwrap());
-    assert!(web2.reports_off("web2").unwrap());
+    assert!(!web1.reports_off("web1", Deadline::after(STATUS_LIMIT)).unwrap());
+    assert!(web2.reports_off("web2", Deadline::after(STATUS_LIMIT)).unwrap());
     assert_eq!(proxmox.finish(), "stop 101\nstart 101\nstop 102\n");
 }
 
@@ -205,10 +205,16 @@ fn a_vm_on_a_dead_host_never_counts_as_off() {
     let proxmox = Proxmox::start(&cluster);
     let through_own_host = with(proxmox.device("web1"), "shell_timeout", "1");
     assert_fails(fence(&through_own_host, "reboot", "web1"), LOGIN_FAILED);
-    assert_fails(through_own_host.reports_off("web1"), LOGIN_FAILED);
+    assert_fails(
+        through_own_host.reports_off("web1", Deadline::after(STATUS_LIMIT)),
+        LOGIN_FAILED,
+    );
     let through_other_host = with(proxmox.device("web1"), "ip", "192.0.2.22");
     assert_fails(fence(&through_other_host, "reboot", "web1"), NO_STATUS);
-    assert_fails(through_other_host.reports_off("web1"), NO_STATUS);
+    assert_fails(
+        through_other_host.reports_off("web1", Deadline::after(STATUS_LIMIT)),
+        NO_STATUS,
+    );
     proxmox.device("web2").check_status("web2").unwrap();
     assert_eq!(proxmox.finish(), "");
 }

@@ -105,7 +105,7 @@ impl Redfish {
         let response = self.send(Method::Get, target, None, deadline)?;
         match response.status {
             200 => response.json(&format!("{} for GET {target}", self.server.name())),
-            404 => Err(Error::State(format!(
+            404 => Err(Error::Refused(format!(
                 "{} has no system {target}; this does not prove that the node is off: check plug, pcmk_host_map and \
                  systems_uri",
                 self.server.name()
@@ -146,7 +146,7 @@ impl Redfish {
         if self.is_meant(plug, &target, &system) {
             return Ok((target, system));
         }
-        Err(Error::State(format!(
+        Err(Error::Refused(format!(
             "{} reports {target} as a {} with ID {} and name {}, which is not {plug}; this does not prove that the \
              node is off: check plug, pcmk_host_map and systems_uri",
             self.server.name(),

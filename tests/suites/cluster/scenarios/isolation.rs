@@ -8,6 +8,11 @@ use crate::script::Expect::{APrimary, NewPrimary, NoFailover, Off, PrimaryOn, Pr
 use crate::script::Step::{Baton, CleanUp, Expect, Hit, Inside, Measure, Shell, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
+/// A primary that has power must get its head start in the fencing race.
+const NOTE_DELAYS: PerFamily =
+    any_family("grep \"Delaying 'reboot'\" /var/log/pacemaker/pacemaker.log | wc -l >/run/delays");
+const HAS_DELAYED: PerFamily =
+    any_family("test $(grep -c \"Delaying 'reboot'\" /var/log/pacemaker/pacemaker.log) -gt $(cat /run/delays)");
 /// Until the node boots.
 const RECEIVE_NOTHING: PerFamily =
     any_family("nft 'table inet deaf { chain in { type filter hook input priority 0; iifname eth0 drop; }; }'");
@@ -39,7 +44,12 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         story: "the primary's cable is pulled: the replica fences it and takes over",
         runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 10,
-        script: &[Hit(Primary, Cut), Expect(NewPrimary)],
+        script: &[
+            Shell(Replica, NOTE_DELAYS),
+            Hit(Primary, Cut),
+            Expect(NewPrimary),
+            Shell(Replica, HAS_DELAYED),
+        ],
     },
     Scenario {
         name: "pair-asynchronous-primary-isolated",

@@ -55,6 +55,24 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         ],
     },
     Scenario {
+        name: "pair-primary-off-without-delay",
+        story: "the primary's node loses power: the replica skips a fencing delay of an hour",
+        runs: &[test(MARIADB, 2), release(MYSQL_9, 2), release(DEBIAN_12, 2)],
+        bound: 10,
+        script: &[
+            Cluster("crm_attribute --name priority-fencing-delay --update 3600s"),
+            Expect(Prints(
+                Replica,
+                "grep -c 3600s /var/lib/pacemaker/cib/cib.xml",
+                &[any_family("exit status 0")],
+            )),
+            Hit(Primary, PowerOff),
+            Expect(NewPrimary),
+            CleanUp,
+            Cluster("crm_attribute --name priority-fencing-delay --update 3s"),
+        ],
+    },
+    Scenario {
         // Nobody else could, and it has all that clients were told of.
         name: "pair-replica-written",
         story: "somebody writes on the replica, and the primary's node is lost: the replica takes over all the same",
