@@ -77,6 +77,8 @@ keys! {
     FAILURE: Attribute<Json<ActionFailure>> = "failure", Ignore;
     /// The node's own copy of its last failed start or promotion.
     OWN_FAILURE: Mark<Json<ActionFailure>> = "failure", Ignore;
+    /// Exists from a failed promotion, which holds new connections to the virtual IP, until the next successful one.
+    CLIENTS_HELD: Mark<Empty> = "clients-held", Ignore;
     /// What is worth knowing, and does not affect the server: a replaced program, stopped events, failed hooks and checks.
     NOTICES: Attribute<Json<Notices>> = "notices", Ignore;
     /// Exists while the node has notices.
@@ -216,7 +218,7 @@ keys! {
     /// The last 10 restores into the primary.
     RESTORES: ClusterOption<List<Restore>> = "restores", Fail;
     /// [Damage](rebuild.md#corrupt-files) that was confirmed, with its evidence.
-    DAMAGE: StateFile<Json<admin::damage::Noted>> = "damage.json", Fail;
+    DAMAGE: StateFile<Json<admin::damage::Noted>> = "damage.json", Ignore;
     /// The tables that `baton verify` has found to differ.
     VERIFIED: ClusterOption<Json<comparisons::Record>> = "verified", Fail;
     /// When a node with non-transactional tables has crashed, until they are compared. The name ends with `-NODE`.

@@ -46,7 +46,8 @@ use crate::ocf::params::Strictness;
 use crate::ocf::{self, Action, Agent, OcfCode, Outcome, log};
 use agent::host::Host;
 use agent::{
-    actions, background, connectivity, events, failure, history, hooks, locks, moved_data, readings, upgrade, watcher,
+    actions, background, connectivity, early_vip, events, failure, history, hooks, locks, moved_data, readings,
+    upgrade, watcher,
 };
 use config::Config;
 use node::{ClusterState, StoredState};
@@ -95,7 +96,30 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     if action == Action::ValidateAll {
         return actions::validate::run(context, &config);
     }
-    let host = Host::open(context, &config, query_timeout(action, &config))?;
+    let result = run_on_server(action, context, &config);
+    if action == Action::Promote {
+        let resource = &context.instance;
+        if is_success(&result) {
+            best_effort(
+                "admit clients of the virtual IP",
+                early_vip::admit_clients(resource, config.replication.port),
+            );
+        } else {
+            best_effort(
+                "hold clients of the virtual IP",
+                early_vip::hold_clients(resource, config.replication.port),
+            );
+        }
+    }
+    result
+}
+
+fn is_success(result: &Result<Outcome>) -> bool {
+    result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success)
+}
+
+fn run_on_server(action: Action, context: &Context, config: &Config) -> Result<Outcome> {
+    let host = Host::open(context, config, query_timeout(action, config))?;
     let _lock = locks::share_for_action(context);
     if let Some(outcome) = background::intercept(action, &host)? {
         return Ok(outcome);
@@ -106,7 +130,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
     let resource = host.resource();
     match action {
         Action::Start => {
-            let result = start(context, &config, &host);
+            let result = start(context, config, &host);
             failure::note_result(&resource, FailedAction::Start, &result);
             result
         }
@@ -118,7 +142,7 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
                 history::note_lost_primary(&resource),
             );
             let result = hooks::around_promotion(&resource, || actions::unreadable::promote(&host));
-            if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
+            if is_success(&result) {
                 best_effort("remember that the CIB is current", host.note_current_cib());
                 best_effort(
                     "remember the promotion for the history",

@@ -38,12 +38,41 @@ fn rules(addresses: &[(IpAddr, u32)], port: u16, longest: Duration) -> String {
     let seconds = longest.as_secs();
     let mut rules = format!("{TABLE}add element inet baton_hold ports {{ {port} timeout {seconds}s }}\n");
     for (ip, link) in addresses {
-        let family = if ip.is_ipv4() { "ip" } else { "ip6" };
-        let rule = format!("{family} daddr {ip} tcp dport @ports tcp flags & (syn | ack) == syn drop");
+        let rule = drop_rule(*ip);
         rules += &format!("add rule inet baton_hold input {rule}\n");
         rules += &format!("add rule inet baton_hold forward iif {link} oif {link} {rule}\n");
     }
     rules
+}
+
+/// Holds connections beyond the end of this process, and independently of a [`Hold`]. The addresses need not be on this node yet.
+pub(crate) fn begin_on_replica(addresses: &[IpAddr], port: u16, longest: Duration) -> Result<()> {
+    let table = replica_table(port);
+    let seconds = longest.as_secs();
+    let mut rules = format!(
+        "table {table}\ndelete table {table}\nadd table {table}\n\
+         add set {table} ports {{ type inet_service; flags timeout; }}\n\
+         add element {table} ports {{ {port} timeout {seconds}s }}\n\
+         add chain {table} input {{ type filter hook input priority filter; }}\n"
+    );
+    for ip in addresses {
+        rules += &format!("add rule {table} input {}\n", drop_rule(*ip));
+    }
+    nft(&rules)
+}
+
+pub(crate) fn end_on_replica(port: u16) -> Result<()> {
+    let table = replica_table(port);
+    nft(&format!("table {table}\ndelete table {table}\n"))
+}
+
+fn replica_table(port: u16) -> String {
+    format!("inet baton_replica_{port}")
+}
+
+fn drop_rule(ip: IpAddr) -> String {
+    let family = if ip.is_ipv4() { "ip" } else { "ip6" };
+    format!("{family} daddr {ip} tcp dport @ports tcp flags & (syn | ack) == syn drop")
 }
 
 fn nft(script: &str) -> Result<()> {
@@ -86,6 +115,16 @@ mod tests {
         drop(hold);
         connect(v4, LIMIT).unwrap();
         std::mem::forget(Hold::new(&[(v4, 1)], 3306, Duration::from_secs(1)).unwrap());
+        connect(v4, LIMIT * 10).unwrap();
+
+        begin_on_replica(&[v4, v6], 3306, Duration::from_secs(600)).unwrap();
+        connect(other, LIMIT).unwrap();
+        for ip in [v4, v6] {
+            connect(ip, Duration::from_millis(50)).unwrap_err();
+        }
+        end_on_replica(3306).unwrap();
+        connect(v4, LIMIT).unwrap();
+        begin_on_replica(&[v4], 3306, Duration::from_secs(1)).unwrap();
         connect(v4, LIMIT * 10).unwrap();
     }
 }

@@ -5,6 +5,7 @@ pub(super) mod audit;
 pub(super) mod background;
 mod backlog;
 pub(super) mod connectivity;
+pub(super) mod early_vip;
 pub(super) mod events;
 pub(super) mod failure;
 pub(super) mod history;

@@ -19,6 +19,14 @@ const SET: Step = Cluster(
 );
 const UNSET: Step = Cluster("crm_resource --resource db --delete-parameter pre_promote_hook");
 const REASON: &str = "/etc/veto-hook exited with status 1: storage is degraded";
+/// Counts the new connections to the virtual IP that pass all other rules.
+const COUNT_CLIENTS: PerFamily = any_family(
+    "vip=$(crm_resource --resource db-ip --get-parameter ip) && \
+     nft \"table inet clients { chain in { type filter hook input priority 10; \
+     ip daddr $vip tcp dport 3306 tcp flags & (syn | ack) == syn counter; }; }\"",
+);
+const NO_CLIENT_ARRIVED: PerFamily =
+    any_family("nft list table inet clients | grep 'counter packets 0 ' && nft delete table inet clients");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -30,6 +38,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Primary, INSTALL),
             Shell(Replica, INSTALL),
             SET,
+            Shell(Replica, COUNT_CLIENTS),
             Shell(
                 Primary,
                 any_family("baton switchover --yes >/tmp/switchover; test $? = 1"),
@@ -58,6 +67,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 "baton explain {replica}",
                 &[any_family("promotion vetoed"), any_family(REASON)],
             )),
+            Shell(Replica, NO_CLIENT_ARRIVED),
             Measure,
             Shell(Replica, ALLOW),
             Expect(PrimaryOn(Replica)),
