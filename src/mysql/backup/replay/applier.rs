@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::Tables;
-use super::batch::{Batch, IGNORED_SCHEMA};
+use super::batch::{Batch, IGNORED_SCHEMA, StandIns};
 use crate::error::{Error, Result};
 use crate::mysql::backup::directory::require_room;
 use crate::mysql::backup::{COPY_TIMEOUT, Position};
@@ -46,8 +46,7 @@ pub(crate) struct Applier<'a> {
     server: Server<'a>,
     connection: &'a mut Connection,
     workers: u64,
-    /// Whether the replay created a stand-in for a remote table. Tracked here because searching for stand-ins opens every table.
-    pub(super) has_created_stand_in: bool,
+    pub(super) stand_ins: StandIns,
 }
 
 impl<'a> Applier<'a> {
@@ -57,7 +56,7 @@ impl<'a> Applier<'a> {
             server,
             connection,
             workers,
-            has_created_stand_in: false,
+            stand_ins: StandIns::default(),
         })
     }
 
@@ -105,7 +104,7 @@ impl<'a> Applier<'a> {
             .under(&daemon::account(self.server.config)?)
             .paced(self.server.pacer)
             .feed_with(
-                |to| batch.write(to, ignored, &mut self.has_created_stand_in),
+                |to| batch.write(to, ignored, &mut self.stand_ins),
                 Deadline::after(COPY_TIMEOUT),
             )?;
         let name = Path::new(closed.file_name().unwrap_or_default()).display().to_string();
@@ -120,7 +119,7 @@ impl<'a> Applier<'a> {
         replay::tables_without_stored_rows(self.connection)
     }
 
-    pub(super) fn stand_ins(&mut self) -> Result<Tables> {
+    pub(super) fn find_stand_ins(&mut self) -> Result<Tables> {
         replay::stand_ins(self.connection)
     }
 

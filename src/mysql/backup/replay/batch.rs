@@ -7,12 +7,40 @@ use crate::error::{Error, Result};
 use crate::mysql::backup::Position;
 use crate::mysql::backup::archive::Segment;
 use crate::mysql::backup::events::Events;
-use crate::mysql::server::dialect::remote_tables;
+use crate::mysql::server::dialect::remote_tables::{self, Definition};
 use crate::mysql::server::log_events::MAGIC;
 use crate::sys::clock;
 
 /// The applier ignores the row events of this schema.
 pub(super) const IGNORED_SCHEMA: &str = "baton-ignored";
+
+/// The stand-ins that a replay creates for remote tables.
+#[derive(Default)]
+pub(super) struct StandIns {
+    /// Tracked here because searching for stand-ins opens every table.
+    pub(super) is_any_created: bool,
+    /// The transactions whose stand-in gets only the column names.
+    simplified: Vec<Position>,
+}
+
+impl StandIns {
+    /// Simplifies the stand-in that a failed transaction may have been creating. Returns whether it is worth another attempt.
+    pub(super) fn simplify(&mut self, gtid: &Position) -> bool {
+        if !self.is_any_created || self.simplified.contains(gtid) {
+            return false;
+        }
+        self.simplified.push(gtid.clone());
+        true
+    }
+
+    fn definition_in(&self, gtid: &Position) -> Definition {
+        if self.simplified.contains(gtid) {
+            Definition::ColumnNames
+        } else {
+            Definition::Whole
+        }
+    }
+}
 
 pub(super) struct Batch<'a> {
     segment: &'a Segment,
@@ -82,13 +110,14 @@ impl<'a> Batch<'a> {
     }
 
     /// Writes the relay log. A table is `ignored` until a statement may have changed its engine.
-    pub(super) fn write(&self, to: &mut dyn Write, ignored: &mut Tables, has_stand_in: &mut bool) -> Result<()> {
+    pub(super) fn write(&self, to: &mut dyn Write, ignored: &mut Tables, stand_ins: &mut StandIns) -> Result<()> {
         let mut write = |bytes: &[u8]| {
             to.write_all(bytes)
                 .map_err(|error| Error::os("writing a relay log", error))
         };
         let mut events = Events::open(self.segment)?;
         let mut is_wanted = false;
+        let mut definition = Definition::Whole;
         write(&MAGIC)?;
         write(events.description.bytes())?;
         while events.offset < self.bytes
@@ -96,16 +125,17 @@ impl<'a> Batch<'a> {
         {
             if let Some(gtid) = event.gtid() {
                 is_wanted = self.wants(&gtid);
+                definition = stand_ins.definition_in(&gtid);
             }
             if !is_wanted {
                 continue;
             }
             if let Some(stand_in) = event
                 .raw_statement()
-                .and_then(|statement| remote_tables::stand_in(&statement))
+                .and_then(|statement| remote_tables::stand_in(&statement, definition))
             {
                 event.set_statement(&stand_in);
-                *has_stand_in = true;
+                stand_ins.is_any_created = true;
             }
             if !ignored.is_empty() {
                 if event.table_name().is_some_and(|table| ignored.contains(&table)) {

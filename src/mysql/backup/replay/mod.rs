@@ -106,8 +106,8 @@ pub(super) fn run(
             break;
         }
     }
-    if replay.applier.has_created_stand_in {
-        replay.done.stand_ins = replay.applier.stand_ins()?;
+    if replay.applier.stand_ins.is_any_created {
+        replay.done.stand_ins = replay.applier.find_stand_ins()?;
     }
     replay.applier.finish()?;
     Ok(replay.done)
@@ -138,7 +138,7 @@ impl Replay<'_> {
             self.ignored = &(&self.ignored | &touched) & &unstored;
             self.done.omitted_tables.extend(self.ignored.iter().cloned());
             if touched.is_disjoint(&unstored) || last_failed.as_ref() == Some(&transaction) {
-                if mode == Mode::Serial {
+                if mode == Mode::Serial && !self.applier.stand_ins.simplify(&transaction.gtid) {
                     return Ok(Some(Failure { transaction, message }));
                 }
                 // Among parallel workers, the error may be that of a later transaction, or of their order.

@@ -14,8 +14,16 @@ pub(crate) fn condition() -> String {
     )
 }
 
+/// How much of a remote table's definition its stand-in has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Definition {
+    Whole,
+    /// For a definition that a MERGE table cannot have, such as one with partitions or a long key. Views need only the names.
+    ColumnNames,
+}
+
 /// The statement that creates the stand-in, if `statement` creates a remote table. `statement` may be in any character set.
-pub(crate) fn stand_in(statement: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn stand_in(statement: &[u8], definition: Definition) -> Option<Vec<u8>> {
     // Most statements are a BEGIN, or a large INSERT.
     if !statement
         .windows(6)
@@ -37,18 +45,48 @@ pub(crate) fn stand_in(statement: &[u8]) -> Option<Vec<u8>> {
     if !ENGINES.iter().any(|name| engine.is(name)) {
         return None;
     }
-    // MariaDB can take the columns from the other server.
-    let has_columns = tokens[..keyword].iter().any(|token| token.depth > 0);
-    let columns = if has_columns { "" } else { "(unknown INT) " };
-    Some(
-        [
-            &statement[..tokens[keyword].start],
-            format!("{columns}ENGINE=MRG_MYISAM").as_bytes(),
-            &statement[engine.end..],
-            format!("\nCOMMENT='{COMMENT}'").as_bytes(),
-        ]
-        .concat(),
-    )
+    let before_engine = &tokens[..keyword];
+    let first_column = before_engine.iter().find(|token| token.depth > 0);
+    let mut rewritten = Vec::new();
+    match (first_column, definition) {
+        (Some(_), Definition::Whole) => {
+            rewritten.extend(&statement[..tokens[keyword].start]);
+            rewritten.extend(b"ENGINE=MRG_MYISAM");
+            rewritten.extend(&statement[engine.end..]);
+        }
+        (Some(first), Definition::ColumnNames) => {
+            rewritten.extend(&statement[..first.start]);
+            rewritten.extend(text_columns(statement, before_engine));
+            rewritten.extend(b") ENGINE=MRG_MYISAM");
+        }
+        // MariaDB can take the columns from the other server.
+        (None, _) => {
+            rewritten.extend(&statement[..tokens[keyword].start]);
+            rewritten.extend(b"(unknown INT) ENGINE=MRG_MYISAM");
+            if definition == Definition::Whole {
+                rewritten.extend(&statement[engine.end..]);
+            }
+        }
+    }
+    rewritten.extend(format!("\nCOMMENT='{COMMENT}'").as_bytes());
+    Some(rewritten)
+}
+
+/// The table's columns, each with the type `TEXT`.
+fn text_columns(statement: &[u8], tokens: &[Token<'_>]) -> Vec<u8> {
+    const CONSTRAINT_WORDS: &str = "primary unique key index constraint foreign check fulltext spatial";
+    let mut columns = Vec::new();
+    for token in tokens.iter().filter(|token| token.depth == 1 && token.begins_item) {
+        // This includes the quotes, with which a keyword is a name.
+        let name = &statement[token.start..token.end];
+        let is_constraint = CONSTRAINT_WORDS
+            .split(' ')
+            .any(|word| name.eq_ignore_ascii_case(word.as_bytes()));
+        if !is_constraint {
+            columns.push([name, b" TEXT"].concat());
+        }
+    }
+    columns.join(&b", "[..])
 }
 
 /// A word, or quoted text.
@@ -59,6 +97,8 @@ struct Token<'a> {
     end: usize,
     /// How many parentheses are open.
     depth: usize,
+    /// Whether it follows an opening parenthesis or a comma.
+    begins_item: bool,
 }
 
 impl Token<'_> {
@@ -71,6 +111,7 @@ fn tokens(statement: &[u8]) -> Vec<Token<'_>> {
     let is_letter = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_' || !byte.is_ascii();
     let mut tokens = Vec::new();
     let mut depth: usize = 0;
+    let mut begins_item = false;
     let mut start = 0;
     while start < statement.len() {
         let rest = &statement[start..];
@@ -93,12 +134,16 @@ fn tokens(statement: &[u8]) -> Vec<Token<'_>> {
             _ => {}
         }
         let end = start + length;
-        tokens.extend(text.map(|text| Token {
-            text,
-            start,
-            end,
-            depth,
-        }));
+        if let Some(text) = text {
+            tokens.push(Token {
+                text,
+                start,
+                end,
+                depth,
+                begins_item,
+            });
+        }
+        begins_item = matches!(rest[0], b'(' | b',') || begins_item && text.is_none();
         start = end;
     }
     tokens
@@ -122,8 +167,8 @@ fn quoted_length(text: &[u8]) -> usize {
 mod tests {
     use super::*;
 
-    fn rewritten(statement: &str) -> Option<String> {
-        let text = String::from_utf8(stand_in(statement.as_bytes())?).unwrap();
+    fn rewritten(statement: &str, definition: Definition) -> Option<String> {
+        let text = String::from_utf8(stand_in(statement.as_bytes(), definition)?).unwrap();
         Some(text.strip_suffix(&format!("\nCOMMENT='{COMMENT}'")).unwrap().to_owned())
     }
 
@@ -139,7 +184,7 @@ mod tests {
                 "CREATE OR REPLACE TABLE `engine` (unknown INT) ENGINE=MRG_MYISAM table_type=MYSQL",
             ),
         ] {
-            assert_eq!(rewritten(statement).as_deref(), Some(expected));
+            assert_eq!(rewritten(statement, Definition::Whole).as_deref(), Some(expected));
         }
         for statement in [
             r"CREATE TABLE t (i INT) ENGINE=InnoDB COMMENT='it\'s not ENGINE=FEDERATED'",
@@ -149,7 +194,17 @@ mod tests {
             "CREATE TABLE t AS SELECT * FROM cars WHERE engine = 'spider'",
             "CREATE TABLE '",
         ] {
-            assert_eq!(rewritten(statement), None, "{statement}");
+            assert_eq!(rewritten(statement, Definition::Whole), None, "{statement}");
         }
+    }
+
+    #[test]
+    fn column_names_come_without_types_keys_and_partitions() {
+        let statement = "CREATE TABLE t (`key` DECIMAL(9, 2) PRIMARY KEY, /* a, b */ mail ENUM('x,y'), UNIQUE (mail, `key`)) \
+            ENGINE=SPIDER PARTITION BY HASH (`key`) (PARTITION a, PARTITION b)";
+        assert_eq!(
+            rewritten(statement, Definition::ColumnNames).unwrap(),
+            "CREATE TABLE t (`key` TEXT, mail TEXT) ENGINE=MRG_MYISAM"
+        );
     }
 }

@@ -14,7 +14,7 @@ fn definitions_come_back_exactly() {
     backups
         .lab
         .sql(N1, "CREATE DATABASE far; CREATE TABLE app.target (i INT)");
-    create_federated(&backups, "far.early");
+    create_federated(&backups, "far.early", "(i INT)", "");
     backups.set_up("");
     check(&backups, defaults_and_expressions_are_as_they_were);
     check(&backups, the_exchange_rounds_no_default);
@@ -22,14 +22,15 @@ fn definitions_come_back_exactly() {
 }
 
 /// Its rows are in `app.target` on the primary.
-fn create_federated(backups: &Backups, name: &str) {
+fn create_federated(backups: &Backups, name: &str, columns: &str, partitions: &str) {
     let port = backups.ask("SELECT @@port");
     let target = format!("mysql://link:Secret-1@{}:{port}/app/target", ADDRESSES[N1]);
+    let partitions = partitions.replace("TARGET", &target);
     backups.lab.sql(
         N1,
         &format!(
             "CREATE USER IF NOT EXISTS link IDENTIFIED BY 'Secret-1'; GRANT ALL ON app.target TO link; \
-             CREATE TABLE {name} (i INT) ENGINE = FEDERATED CONNECTION = '{target}'"
+             CREATE TABLE {name} {columns} ENGINE = FEDERATED CONNECTION = '{target}' {partitions}"
         ),
     );
 }
@@ -86,8 +87,14 @@ fn a_federated_table_stops_no_replay_and_stays(backups: &Backups) {
         WHERE TABLE_SCHEMA = 'far'";
     let lab = &backups.lab;
     for name in ["far.late", "far.dropped"] {
-        create_federated(backups, name);
+        create_federated(backups, name, "(i INT)", "");
     }
+    // No MERGE table can have this key, or partitions. MySQL's FEDERATED tables cannot have those either.
+    let long_key = "(i INT, mail VARCHAR(255) CHARSET utf8mb4 NOT NULL, PRIMARY KEY (mail))";
+    create_federated(backups, "far.keyed", long_key, "");
+    let partitions = "PARTITION BY HASH (i) (PARTITION a CONNECTION = 'TARGET', PARTITION b CONNECTION = 'TARGET')";
+    create_federated(backups, "far.split", "(i INT)", either(partitions, ""));
+    lab.sql(N1, "CREATE VIEW app.mails AS SELECT mail FROM far.keyed");
     lab.sql(
         N1,
         "USE far; CREATE TABLE own (i INT PRIMARY KEY); INSERT INTO late VALUES (1); INSERT INTO early VALUES (2); \
@@ -101,7 +108,10 @@ fn a_federated_table_stops_no_replay_and_stays(backups: &Backups) {
     let restored = backups.restore(&format!("--until {gtid} --schema far --yes"));
     restored.exits(1).says("far.dropped was a FEDERATED");
     assert_eq!(backups.ask("SELECT COUNT(*) FROM far.own"), "1");
-    assert_eq!(backups.ask(ENGINES), "early FEDERATED,own InnoDB,renamed FEDERATED");
+    assert_eq!(
+        backups.ask(ENGINES),
+        "early FEDERATED,keyed FEDERATED,own InnoDB,renamed FEDERATED,split FEDERATED"
+    );
     backups.test_restore().exits(0);
     assert_eq!(backups.ask("SELECT COUNT(*) FROM app.target"), written);
 }
