@@ -30,6 +30,8 @@ pub(crate) struct Tuning {
     packaging: Packaging,
     /// `name = value` for each default that no option file sets.
     pub(crate) missing: Vec<String>,
+    /// The same for the defaults that a server can do without. They are written only with a new file.
+    optional: Vec<String>,
     /// The file from an earlier `baton setup` has `sync_relay_log = 1`. Once [`file`] exists, that line is the administrator's.
     pub(crate) has_old_sync: bool,
 }
@@ -45,17 +47,16 @@ impl Tuning {
                 family: product.family,
             },
             missing: Vec::new(),
+            optional: Vec::new(),
             has_old_sync: false,
         };
         if tuning.can_write() && file().exists() {
             return Ok(tuning);
         }
         let configured = daemon::configured_options(&tuning.config, Deadline::after(QUERY_TIMEOUT))?;
-        for (name, value) in product.tuning() {
-            if !is_set(name, &configured) {
-                tuning.missing.push(format!("{name} = {value}"));
-            }
-        }
+        let processors = std::thread::available_parallelism().map_or(usize::MAX, usize::from);
+        tuning.missing = unset_lines(&product.tuning(), &configured);
+        tuning.optional = unset_lines(&product.throughput_options(processors), &configured);
         tuning.has_old_sync = tuning.can_write() && text_of(&tuning.settings_file())?.lines().any(syncs_relay_log);
         Ok(tuning)
     }
@@ -80,7 +81,7 @@ impl Tuning {
             remove_old_sync(&self.settings_file())?;
         }
         let mut text = HEADER.to_owned();
-        for line in &self.missing {
+        for line in self.missing.iter().chain(&self.optional) {
             text.push_str(line);
             text.push('\n');
         }
@@ -99,6 +100,17 @@ impl Tuning {
         // The server counts whole seconds.
         self.can_write() && age().is_some_and(|age| uptime().is_some_and(|uptime| uptime > age.as_secs() + 2))
     }
+}
+
+/// `name = value` for each of the options that `configured`, the output of `--print-defaults`, does not set.
+fn unset_lines(options: &[(&str, &str)], configured: &str) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (name, value) in options {
+        if !is_set(name, configured) {
+            lines.push(format!("{name} = {value}"));
+        }
+    }
+    lines
 }
 
 fn text_of(path: &Path) -> Result<String> {

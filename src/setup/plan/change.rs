@@ -243,7 +243,7 @@ impl Change {
             Change::SaveReplication(_) => "# Save the replication source and read_only, for a rollback.".to_owned(),
             Change::RestoreReplication(_) => "# Restore the earlier replication source and read_only.".to_owned(),
             Change::DropAdmin(_) => format!("# DROP USER {ADMIN_USER}@localhost"),
-            Change::Tune => "# Write 00-baton-defaults.cnf: parallel replication, unless you have set it.".to_owned(),
+            Change::Tune => "# Write 00-baton-defaults.cnf: performance options that you have not set.".to_owned(),
             Change::AwaitData(_) => "# Mark the data directory, so that no server starts before the copy.".to_owned(),
             Change::ResetCluster => reset_commands(),
             Change::ShortenFirstElection => "# Set dc-deadtime=2s until the nodes are online.".to_owned(),

@@ -125,6 +125,9 @@ fn live(old: Flavour, new: Flavour, series: &str) {
     nodes.run_on_n1("baton backup test");
     if old == Flavour::MySql80 {
         check_native_password(nodes, &begin);
+        let is_large = std::thread::available_parallelism().unwrap().get() >= 32;
+        let has_log_writers = nodes.sql("n2", "SELECT @@innodb_log_writer_threads") == "1\n";
+        assert_eq!(has_log_writers, is_large);
     }
     change_passwords(nodes);
     let told = words(&nodes.run_on_n1(&begin));

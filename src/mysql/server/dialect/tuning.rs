@@ -6,6 +6,10 @@ use super::{Family, Product, Version};
 const LOGICAL_CLOCK: Version = Version(8, 0, 27);
 /// From this version on, MySQL always finds independent transactions by the rows they write.
 const WRITESET: Version = Version(8, 4, 0);
+/// From this version on, MySQL's documented default has no log writer threads on a machine with few processors.
+const FEWER_LOG_WRITERS: Version = Version(9, 5, 0);
+/// The number of processors from which that default has them.
+const PROCESSORS_FOR_LOG_WRITERS: usize = 32;
 
 impl Product {
     /// Option names and values. `loose_` lets a server start after an upgrade has removed the option.
@@ -22,6 +26,15 @@ impl Product {
         }
         if self.version < WRITESET {
             options.push(("loose_binlog_transaction_dependency_tracking", "WRITESET"));
+        }
+        options
+    }
+
+    /// Options that only raise the throughput, so that a server without them needs no change.
+    pub(crate) fn throughput_options(self, processors: usize) -> Vec<(&'static str, &'static str)> {
+        let mut options = Vec::new();
+        if self.family == Family::MySql && self.version < FEWER_LOG_WRITERS && processors < PROCESSORS_FOR_LOG_WRITERS {
+            options.push(("loose_innodb_log_writer_threads", "OFF"));
         }
         options
     }
@@ -58,6 +71,15 @@ mod tests {
         assert!(!is_set("slave_parallel_threads", "--slave_domain_parallel_threads=2"));
         assert!(syncs_relay_log("sync-relay-log=1\r") && syncs_relay_log("sync_relay_log = 1"));
         assert!(!syncs_relay_log("sync_relay_log = 10") && !syncs_relay_log("sync_relay_log_info = 1"));
+    }
+
+    #[test]
+    fn only_an_older_mysql_on_a_small_machine_loses_its_log_writer_threads() {
+        let count = |family, version, processors| Product { family, version }.throughput_options(processors).len();
+        assert_eq!(count(Family::MySql, Version(8, 4, 2), 31), 1);
+        assert_eq!(count(Family::MySql, Version(8, 4, 2), 32), 0);
+        assert_eq!(count(Family::MySql, Version(9, 7, 0), 2), 0);
+        assert_eq!(count(Family::MariaDb, Version(10, 11, 0), 2), 0);
     }
 
     #[test]
