@@ -19,7 +19,7 @@ backlog() {
     local position wait
     case $1 in
         standalone | binlog) echo 0 && return ;;
-        galera) wait='SET wsrep_sync_wait = 1; SELECT 1 FROM sbtest.sbtest1 LIMIT 1' ;;
+        galera*) wait='SET wsrep_sync_wait = 1; SELECT 1 FROM sbtest.sbtest1 LIMIT 1' ;;
         *)
             position=$(query "$(address "$1" service)" "SELECT $(either @@gtid_binlog_pos @@gtid_executed)")
             wait="SELECT $(either MASTER_GTID_WAIT WAIT_FOR_EXECUTED_GTID_SET)('$position')"

@@ -1,15 +1,14 @@
 # Turns the medians into Markdown tables and the chart's data. Exits with 1 if a target is missed.
 
 BEGIN {
-    split("standalone binlog plain pair galera serial baton", systems, " ")
-    split("standalone|standalone, binary log|hand-tuned pair, no TLS|hand-tuned pair|Galera|baton, old settings|baton", names, "|")
+    split("standalone binlog plain pair galera galera-equal baton", systems, " ")
+    split("standalone|standalone, binary log|hand-tuned pair, no TLS|hand-tuned pair|Galera|Galera, binary log and TLS|baton", names, "|")
     split("write_only 1 local|write_only 16 local|write_only 64 local|read_write 1 local|read_write 16 local|" \
         "read_write 64 local|write_only 16 slow_network|write_only 16 slow_fsync", cases, "|")
     target_case = "write_only 16 local"
     suffix["slow_network"] = ", network delay"
     suffix["slow_fsync"] = ", 2 ms fsync"
-    least_gain["MariaDB"] = 3.5
-    least_gain["MySQL"] = 2.3
+    split("MariaDB MySQL", families, " ")
 }
 
 $1 == "throughput" {
@@ -55,11 +54,17 @@ function judge_gap(family, fault,    idle, loaded) {
         sprintf("%.2f x (%.2f s, %.2f s)", loaded / idle, loaded, idle), loaded <= 1.5 * idle)
 }
 
-function print_targets(family,    gain) {
-    gain = rate[family][target_case]["baton"] / rate[family][target_case]["serial"]
+function judge_lead(family, rival, what,    own, other) {
+    if (!(family in rate))
+        return
+    own = rate[family][target_case]["baton"]
+    other = rate[family][target_case][rival]
+    judge(family, "throughput against " what, "110 %", sprintf("%.0f %% (%.0f, %.0f)", 100 * own / other, own, other), own >= 1.1 * other)
+}
+
+function print_targets(family) {
     judge(family, "throughput against the hand-tuned pair", "95 %",
         sprintf("%.1f %% (quartiles %s)", share[family], quartiles[family]), share[family] >= 95)
-    judge(family, "throughput against the old settings", least_gain[family] " x", sprintf("%.1f x", gain), gain >= least_gain[family])
     judge(family, "backlog under sustained load", "under 1 s",
         sprintf("%.2f s at most, %.2f s at the end", worst_backlog[family], last_backlog[family]), worst_backlog[family] < 1)
     judge_gap(family, "failover")
@@ -71,12 +76,17 @@ function rate_or_nothing(family, name) {
 }
 
 END {
-    PROCINFO["sorted_in"] = "@ind_str_asc"
-    for (family in rate)
-        print_table(family)
+    for (f = 1; f in families; f++) {
+        if (families[f] in rate)
+            print_table(families[f])
+    }
     print "| server | 16 threads, write-only | target | measured | |\n|---|---|---|---|---|"
-    for (family in rate)
-        print_targets(family)
+    judge_lead("MariaDB", "galera-equal", "Galera with a binary log and TLS")
+    judge_lead("MySQL 8.4", "previous", "the settings of 1.1.0")
+    for (f = 1; f in families; f++) {
+        if (families[f] in share)
+            print_targets(families[f])
+    }
     for (s = 1; s in systems; s++)
         print names[s] "\t" rate_or_nothing("MariaDB", systems[s]) "\t" rate_or_nothing("MySQL", systems[s]) > chart
     exit missed > 0

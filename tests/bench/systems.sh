@@ -2,14 +2,14 @@
 # The systems that are compared. Each is a lab of its own, made from the nodes of `vagrant/lab bare`.
 
 # The third byte of each lab's subnet.
-declare -A subnets=([standalone]=1 [binlog]=2 [pair]=3 [galera]=4 [baton]=5 [serial]=6 [plain]=7 [dual]=8)
+declare -A subnets=([standalone]=1 [binlog]=2 [pair]=3 [galera]=4 [baton]=5 [previous]=6 [plain]=7 [dual]=8 [galera-equal]=9)
 
 durable=('log_bin = binlog' 'sync_binlog = 1' 'innodb_flush_log_at_trx_commit = 1')
 
 # SYSTEM NODE. The node `service` is where clients connect.
 address() {
     case $1-$2 in
-        baton-service | serial-service | dual-service) echo "10.97.${subnets[$1]}.100" ;;
+        baton-service | previous-service | dual-service) echo "10.97.${subnets[$1]}.100" ;;
         *-service) address "$1" n1 ;;
         *) echo "10.97.${subnets[$1]}.1${2#n}" ;;
     esac
@@ -25,9 +25,13 @@ on() {
     docker exec --interactive "baton-bench-$1-$2" bash -e -c "$3"
 }
 
+is_mysql() {
+    [[ $LAB_FLAVOUR == sid || $LAB_FLAVOUR == mysql-* ]]
+}
+
 # Prints the first argument for MariaDB, the second for MySQL.
 either() {
-    if [[ $LAB_FLAVOUR == sid ]]; then echo "$2"; else echo "$1"; fi
+    if is_mysql; then echo "$2"; else echo "$1"; fi
 }
 
 # SYSTEM NODE STATEMENTS, as root.
@@ -46,10 +50,15 @@ restart() {
     on "$1" "$2" "systemctl stop $(either mariadb mysql); systemctl start $(either mariadb mysql)" </dev/null
 }
 
+# No package installs MySQL 8.
+image() {
+    if [[ $LAB_FLAVOUR == mysql-* ]]; then echo preinstalled; else echo bare; fi
+}
+
 # SYSTEM COUNT. Every program on the nodes loads the library that can slow down fsync.
 start_nodes() {
     local node
-    lab "$1" bare --nodes "$2"
+    lab "$1" bare --nodes "$2" --image "$(image)"
     for node in $(seq --format 'n%g' "$2"); do
         on "$1" "$node" 'cat >/var/log/slow_fsync.so; echo /var/log/slow_fsync.so >/etc/ld.so.preload' <"$work/slow_fsync.so"
     done
@@ -78,7 +87,7 @@ start_binlog() {
 set_up_pair() {
     local node own
     start_nodes "$1" 2
-    if [[ $LAB_FLAVOUR == sid ]]; then
+    if is_mysql; then
         own=('gtid_mode = ON' 'enforce_gtid_consistency = ON' 'replica_parallel_workers = 16'
             'plugin_load_add = semisync_source.so;semisync_replica.so' 'rpl_semi_sync_replica_enabled = ON')
         on "$1" n2 'rm /var/lib/mysql/auto.cnf' </dev/null
@@ -108,19 +117,37 @@ start_plain() {
     set_up_pair plain 0
 }
 
+# SYSTEM NODE SETTING...: starts the cluster on n1, or joins it.
+start_galera_node() {
+    local members=
+    [[ $2 == n1 ]] || members=$(address "$1" n1)
+    configure "$1" "$2" 'wsrep_on = ON' 'wsrep_provider = /usr/lib/galera/libgalera_smm.so' 'wsrep_slave_threads = 8' \
+        'wsrep_sst_method = rsync' 'binlog_format = ROW' 'innodb_flush_log_at_trx_commit = 1' "${@:3}" \
+        "wsrep_cluster_address = gcomm://$members" "wsrep_node_address = $(address "$1" "$2")" '[sst]' 'ssl-mode = DISABLED'
+    restart "$1" "$2"
+}
+
 # [COUNT]
 start_galera() {
-    local own=('wsrep_on = ON' 'wsrep_provider = /usr/lib/galera/libgalera_smm.so' 'wsrep_slave_threads = 8'
-        'wsrep_sst_method = rsync' 'binlog_format = ROW' 'innodb_flush_log_at_trx_commit = 1')
-    local node first='' sst=('[sst]' 'ssl-mode = DISABLED')
+    local node
     start_nodes galera "${1:-2}"
     for node in $(seq --format 'n%g' "${1:-2}"); do
-        configure galera "$node" "${own[@]}" "wsrep_cluster_address = gcomm://$first" \
-            "wsrep_node_address = $(address galera "$node")" "${sst[@]}"
-        restart galera "$node"
-        first=$(address galera n1)
+        start_galera_node galera "$node"
     done
     create_tables galera
+}
+
+# What point-in-time recovery and encrypted replication need, both of which baton has by default.
+start_galera-equal() {
+    local node pem=/etc/mysql/galera.pem
+    start_nodes galera-equal 2
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=galera -keyout "$work/galera.key" -out "$work/galera.crt" 2>/dev/null
+    for node in n1 n2; do
+        cat "$work"/galera.{key,crt} | on galera-equal "$node" "install --owner mysql --mode 600 /dev/stdin $pem"
+        start_galera_node galera-equal "$node" "${durable[@]}" 'log_slave_updates = ON' \
+            "wsrep_provider_options = socket.ssl=yes;socket.ssl_key=$pem;socket.ssl_cert=$pem;socket.ssl_ca=$pem"
+    done
+    create_tables galera-equal
 }
 
 # SYSTEM SETTING...: `baton setup` on two servers that have these settings.
@@ -144,14 +171,14 @@ start_baton() {
     set_up_cluster baton
 }
 
-# The settings that commit 962509e wrote: every relay log event is synced, and the applier has the server's defaults.
-start_serial() {
-    set_up_cluster serial 'sync_relay_log = 1' "$(either 'slave_parallel_threads = 0' 'replica_parallel_workers = 4')"
+# The settings of baton 1.1.0, which leaves the log writer threads of MySQL 8 on.
+start_previous() {
+    set_up_cluster previous 'innodb_log_writer_threads = ON'
 }
 
 # SYSTEM true|false. The monitors of a waiting cluster must not take CPU time from the system that is measured.
 set_maintenance() {
-    [[ $1 == baton || $1 == serial || $1 == dual ]] || return 0
+    [[ $1 == baton || $1 == previous || $1 == dual ]] || return 0
     on "$1" n1 "crm_attribute --name maintenance-mode --update $2; crm_resource --wait" </dev/null
 }
 
