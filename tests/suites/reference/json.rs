@@ -27,6 +27,24 @@ A command that fails prints an object with the fields `state`, `error` and `chan
 All commands use the exit codes of Nagios plugins. The JSON fields `state` and `severity` use the corresponding names.
 ";
 
+#[test]
+fn every_released_field_and_value_still_exists() {
+    let page = page();
+    let lines = include_str!("../../fixtures/released-json.txt").lines();
+    for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        let (heading, names) = line.split_once(": ").unwrap();
+        let (_, rest) = page.split_once(&format!("## {heading}\n")).expect(heading);
+        let section = rest.split("\n## ").next().unwrap();
+        for name in names.split(' ') {
+            let (field, value) = name.split_once('=').unwrap_or((name, ""));
+            let value = value.replace('+', " ");
+            let row = section.lines().find(|row| row.starts_with(&format!("| `{field}` |")));
+            let exists = row.is_some_and(|row| value.is_empty() || row.contains(&format!("`\"{value}\"`")));
+            assert!(exists, "{heading}: {name} is gone");
+        }
+    }
+}
+
 pub(super) fn page() -> String {
     [
         INTRODUCTION.to_owned(),
