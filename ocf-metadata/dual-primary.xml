@@ -4,7 +4,7 @@
   <!ATTLIST parameter reloadable (0|1) #IMPLIED>
   <!ATTLIST action name CDATA #REQUIRED>
 ]>
-<resource-agent name="dual-primary" version="1.1.0">
+<resource-agent name="dual-primary" version="1.2.0">
 <version>1.1</version>
 <longdesc lang="en">
 Manages two writable MySQL or MariaDB servers that replicate from each other semi-synchronously (master-master). A node

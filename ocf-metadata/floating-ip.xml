@@ -4,7 +4,7 @@
   <!ATTLIST parameter unique-group CDATA #IMPLIED>
   <!ATTLIST action name CDATA #REQUIRED>
 ]>
-<resource-agent name="floating-ip" version="1.1.0">
+<resource-agent name="floating-ip" version="1.2.0">
 <version>1.1</version>
 
 <longdesc lang="en">

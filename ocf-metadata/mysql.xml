@@ -4,7 +4,7 @@
   <!ATTLIST parameter reloadable (0|1) #IMPLIED>
   <!ATTLIST action name CDATA #REQUIRED>
 ]>
-<resource-agent name="mysql" version="1.1.0">
+<resource-agent name="mysql" version="1.2.0">
 <version>1.1</version>
 <longdesc lang="en">
 Manages a MySQL or MariaDB server with GTID replication as a promotable clone. One instance is the primary and accepts
