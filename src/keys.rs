@@ -77,8 +77,8 @@ keys! {
     FAILURE: Attribute<Json<ActionFailure>> = "failure", Ignore;
     /// The node's own copy of its last failed start or promotion.
     OWN_FAILURE: Mark<Json<ActionFailure>> = "failure", Ignore;
-    /// Exists from a failed promotion, which holds new connections to the virtual IP, until the next successful one.
-    CLIENTS_HELD: Mark<Empty> = "clients-held", Ignore;
+    /// The port at which new connections to the virtual IP are held after a failed promotion.
+    CLIENTS_HELD: Mark<Text<u16>> = "clients-held", Ignore;
     /// What is worth knowing, and does not affect the server: a replaced program, stopped events, failed hooks and checks.
     NOTICES: Attribute<Json<Notices>> = "notices", Ignore;
     /// Exists while the node has notices.

@@ -87,7 +87,12 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         return Ok(outcome);
     }
     if action == Action::Stop {
-        return background::stop(context);
+        let result = background::stop(context);
+        best_effort(
+            "admit the clients of the virtual IP",
+            early_vip::admit_clients(&context.instance),
+        );
+        return result;
     }
     if action == Action::ValidateAll {
         context.parameters(Strictness::RefuseAll).check()?;
@@ -97,25 +102,11 @@ fn run(action: Action, context: &Context) -> Result<Outcome> {
         return actions::validate::run(context, &config);
     }
     let result = run_on_server(action, context, &config);
-    if action == Action::Promote {
-        let resource = &context.instance;
-        if is_success(&result) {
-            best_effort(
-                "admit clients of the virtual IP",
-                early_vip::admit_clients(resource, config.replication.port),
-            );
-        } else {
-            best_effort(
-                "hold clients of the virtual IP",
-                early_vip::hold_clients(resource, config.replication.port),
-            );
-        }
-    }
+    best_effort(
+        "hold or admit the clients of the virtual IP",
+        early_vip::after_action(action, context, config.replication.port, &result),
+    );
     result
-}
-
-fn is_success(result: &Result<Outcome>) -> bool {
-    result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success)
 }
 
 fn run_on_server(action: Action, context: &Context, config: &Config) -> Result<Outcome> {
@@ -142,7 +133,7 @@ fn run_on_server(action: Action, context: &Context, config: &Config) -> Result<O
                 history::note_lost_primary(&resource),
             );
             let result = hooks::around_promotion(&resource, || actions::unreadable::promote(&host));
-            if is_success(&result) {
+            if result.as_ref().is_ok_and(|outcome| outcome.code == OcfCode::Success) {
                 best_effort("remember that the CIB is current", host.note_current_cib());
                 best_effort(
                     "remember the promotion for the history",
@@ -181,6 +172,11 @@ fn run_on_server(action: Action, context: &Context, config: &Config) -> Result<O
 /// For `baton maintain`, while Pacemaker runs no monitor.
 pub(crate) fn check_in_maintenance(resource: &Resource, node: &str) -> Result<()> {
     let (context, config) = config::of(resource, node, locks::STAND_IN_TIMEOUT)?;
+    // An administrator may make this node the primary by hand.
+    best_effort(
+        "admit the clients of the virtual IP",
+        early_vip::admit_clients(&context.instance),
+    );
     let host = Host::open(&context, &config, query_timeout(Action::Monitor, &config))?;
     let Some(_lock) = locks::try_take(&context, keys::ACTIONS_LOCK)? else {
         return Ok(());

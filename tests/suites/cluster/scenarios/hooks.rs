@@ -3,7 +3,7 @@
 use lab::Fault::Kill;
 use lab::family::{PerFamily, any_family};
 
-use super::{MARIADB, Scenario, release, test};
+use super::{MARIADB, MYSQL_9, Scenario, release, test};
 use crate::script::Expect::{APrimary, Healthy, Nobody, PrimaryOn, Prints, Verdict};
 use crate::script::Step::{self, CleanUp, Cluster, Expect, Hit, Measure, Shell};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -27,6 +27,12 @@ const COUNT_CLIENTS: PerFamily = any_family(
 );
 const NO_CLIENT_ARRIVED: PerFamily =
     any_family("nft list table inet clients | grep 'counter packets 0 ' && nft delete table inet clients");
+/// A resource that follows the primary. Its slow start keeps the transition, and with it the virtual IP, on a vetoed node.
+const ADD_SLOW_FOLLOWER: Step = Cluster(
+    "printf '%s\\n' 'primitive follower ocf:heartbeat:Delay params startdelay=15 stopdelay=0 mondelay=0 op start timeout=60s' \
+     'colocation follower-with-primary inf: follower db-clone:Promoted' | crm --force configure load update - && crm_resource --wait",
+);
+const REMOVE_SLOW_FOLLOWER: Step = Cluster("crm --wait resource stop follower && crm configure delete follower");
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -72,6 +78,32 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Replica, ALLOW),
             Expect(PrimaryOn(Replica)),
             CleanUp,
+            UNSET,
+        ],
+    },
+    Scenario {
+        name: "pair-hook-veto-slow-transition",
+        story: "the virtual IP stays on a vetoed replica while another resource starts there: no client reaches that replica",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 25,
+        script: &[
+            Shell(Primary, INSTALL),
+            Shell(Primary, ALLOW),
+            Shell(Replica, INSTALL),
+            SET,
+            ADD_SLOW_FOLLOWER,
+            Shell(Replica, COUNT_CLIENTS),
+            Shell(Primary, any_family("! baton switchover --yes")),
+            Expect(PrimaryOn(Primary)),
+            Shell(Replica, NO_CLIENT_ARRIVED),
+            Expect(Prints(
+                Replica,
+                "nft list tables | grep -c baton_replica",
+                &[any_family("exit status 1")],
+            )),
+            CleanUp,
+            Shell(Replica, ALLOW),
+            REMOVE_SLOW_FOLLOWER,
             UNSET,
         ],
     },
