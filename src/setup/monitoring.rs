@@ -143,8 +143,9 @@ pub(crate) fn remove_alerts(context: &mut ClusterContext, consent: Consent) -> R
     let session = Session::of_cluster(context, &nodes)?;
     let changes = vec![
         Change::RemoveFile(config::FILE.into()),
-        Change::RemoveFile(ledger_file(&context.resource.id)),
         Change::DisableObserver,
+        // A running observer could write this file again.
+        Change::RemoveFile(ledger_file(&context.resource.id)),
     ];
     let changes = nodes.into_iter().map(|node| (node, changes.clone()));
     let steps = Vec::from_iter(Step::on_each("Turn off alerts", Phase::Completion, changes));
