@@ -41,11 +41,16 @@ impl Sender {
         let store = Store::new(&snapshot.status.resource, &snapshot.node);
         let config = match AlertConfig::load() {
             Ok(Some(config)) => config,
-            unusable => {
-                if std::mem::take(self).ledger.is_some() {
-                    store.withdraw()?;
+            Ok(None) => {
+                // The previous step may have saved the ledger after `baton alerts off` had removed it.
+                if self.ledger.is_some() {
+                    store.remove()?;
                 }
-                return unusable.map(drop);
+                return self.stop(&store);
+            }
+            Err(error) => {
+                self.stop(&store)?;
+                return Err(error);
             }
         };
         let published = snapshot.has_pacemaker.then(|| store.published()).transpose()?;
@@ -62,6 +67,14 @@ impl Sender {
         if is_sender && self.deliver(&config, &mut ledger, snapshot.unix_seconds) {
             ledger.count_change(snapshot.is_complete);
             self.keep(&store, snapshot, &ledger, false);
+        }
+        Ok(())
+    }
+
+    /// Leaves the sending to the other nodes.
+    fn stop(&mut self, store: &Store) -> Result<()> {
+        if std::mem::take(self).ledger.is_some() {
+            store.withdraw()?;
         }
         Ok(())
     }

@@ -66,6 +66,10 @@ impl Store {
         files::replace(&ledger_file(&self.resource), encode(ledger)?.as_bytes())
     }
 
+    pub(super) fn remove(&self) -> Result<()> {
+        files::remove(&ledger_file(&self.resource))
+    }
+
     fn attribute(&self) -> String {
         keys::ALERTS.name(&self.resource)
     }

@@ -192,4 +192,12 @@ fn a_refused_alert_holds_back_no_later_one() {
         &support::run(baton(&["alerts"])).expect(1),
         "has not received \"Refused\"",
     );
+
+    // The observer outlives `baton alerts off` where `baton serve` needs it.
+    std::fs::remove_file("/etc/baton/alerts.json").unwrap();
+    let is_discarded = || {
+        let ledger = read("/var/lib/baton/alerts/db.json");
+        ledger.is_empty().then_some(()).ok_or(ledger)
+    };
+    support::wait::until("the removal of the ledger", SOON, is_discarded).unwrap();
 }
