@@ -26,12 +26,14 @@ const SCHEMA: &str = "CREATE DATABASE books; USE books; \
     CREATE TRIGGER quiet_guard BEFORE INSERT ON quiet FOR EACH ROW SET NEW.p = COALESCE(NEW.p, 1); \
     INSERT INTO quiet (i, p) VALUES (1, 1); \
     CREATE TABLE quiet_child (i INT PRIMARY KEY, FOREIGN KEY (i) REFERENCES quiet (i) ON DELETE CASCADE); \
-    INSERT INTO quiet_child VALUES (1)";
+    INSERT INTO quiet_child VALUES (1); \
+    CREATE TABLE quiet_named (i INT PRIMARY KEY, p INT, q INT, CONSTRAINT named FOREIGN KEY (p) REFERENCES parent (i)); \
+    CREATE INDEX later ON quiet_named (q)";
 const MISTAKE: &str = "USE books; UPDATE hidden SET secret = 2; \
     SET binlog_format = STATEMENT; UPDATE front SET weight = 123456.79; DELETE FROM parent WHERE i = 2; \
     ALTER TABLE altered ALTER COLUMN weight SET DEFAULT 123456.79; DROP TRIGGER guard; \
     BEGIN; INSERT INTO quiet (i, p) VALUES (7, 1); ROLLBACK";
-const CONTENTS: [&str; 11] = [
+const CONTENTS: [&str; 12] = [
     "SELECT * FROM books.parent",
     "SELECT * FROM books.cascaded",
     "SELECT * FROM books.triggered",
@@ -40,6 +42,7 @@ const CONTENTS: [&str; 11] = [
     "SELECT * FROM books.quiet",
     "SELECT DEFAULT(weight) + 0e0 FROM books.quiet",
     "SELECT * FROM books.quiet_child",
+    "SHOW CREATE TABLE books.quiet_named",
     "SELECT TRIGGER_NAME, EVENT_OBJECT_TABLE FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'books' ORDER BY 1",
     "SELECT CONSTRAINT_NAME, TABLE_NAME, UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME, DELETE_RULE \
      FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = 'books' ORDER BY 1, 2",
@@ -115,14 +118,15 @@ fn commit(mut writer: Conn) {
 
 fn every_kind_of_change_is_found(rewind: &Rewind) {
     let restored = rewind.backups.lab.baton(N1, &rewind.command).exits(0);
-    restored.says("Tables: 7.").says("stayed in place: 3.");
+    restored.says("Tables: 7.").says("stayed in place: 4.");
     assert_eq!(
         rewind.replaced_tables(),
         "altered,behind_view,cascaded,guarded,hidden,parent,triggered"
     );
 }
 
-/// The server has created the index of `quiet` for its foreign key. A new index would have to get that name back.
+/// The server has created the indexes of `quiet` and `quiet_named` for their foreign keys. They are made explicit under these names.
+/// A new index would have to get its name back while the table has a temporary one.
 fn no_index_is_built_while_the_tables_are_away(rewind: &Rewind) {
     let mut primary = rewind.backups.lab.server(N1).root();
     let mut renames = Vec::new();
@@ -139,7 +143,7 @@ fn no_index_is_built_while_the_tables_are_away(rewind: &Rewind) {
         }
     }
     assert!(
-        matches!(&renames[..], [only] if only.contains("`quiet`")),
+        renames.len() == 2 && renames.iter().all(|rename| rename.contains("`quiet")),
         "{renames:?}"
     );
 }
@@ -169,7 +173,7 @@ fn a_statement_meanwhile_has_all_tables_loaded(rewind: &Rewind) {
     commit(writer);
     assert!(restore.succeeds());
     rewind.backups.await_logged(N1, "All tables were loaded");
-    assert_eq!(rewind.replaced_tables().split(',').count(), 9);
+    assert_eq!(rewind.replaced_tables().split(',').count(), 10);
 }
 
 fn an_exchange_that_was_not_confirmed_is_undone(rewind: &Rewind) {

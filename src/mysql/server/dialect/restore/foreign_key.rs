@@ -136,14 +136,15 @@ pub(super) fn add(connection: &mut Connection, child: &TableName, statement: &st
 }
 
 /// The clauses of an `ALTER TABLE` that make an index explicit, if the server has created it for this key. Otherwise
-/// [`add`] would build it again. MariaDB does that for these clauses too, but online.
+/// [`add`] would move it behind the other indexes, and build it again unless it has the key's name. MariaDB may build it for these
+/// clauses too, but online.
 pub(crate) fn explicit_index_clauses(connection: &mut Connection, key: &ForeignKey) -> Result<BTreeSet<String>> {
     let mut indexes = BTreeMap::<String, Vec<String>>::new();
     for row in connection.rows(&format!("SHOW INDEX FROM {} WHERE Non_unique", quoted(&key.child)))? {
         let columns = indexes.entry(identifier(row.text(&["Key_name"])?)).or_default();
         columns.push(identifier(row.get(&["Column_name"]).unwrap_or_default()));
     }
-    indexes.retain(|name, columns| *columns == key.child_columns && *name != identifier(&key.name));
+    indexes.retain(|_, columns| *columns == key.child_columns);
     Ok(indexes
         .keys()
         .map(|name| format!("RENAME INDEX {name} TO {name}"))
