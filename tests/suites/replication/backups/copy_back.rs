@@ -253,6 +253,8 @@ fn the_next_primary_finishes_an_interrupted_exchange(backups: &Backups) {
         backups.ask(running).is_empty().then_some(())
     });
     assert_eq!(backups.ask("SHOW TABLES FROM shop"), "");
+    let transfer = backups.path("backups/transfer-n1");
+    assert!(transfer.exists());
 
     backups.switch_over(N1, N2);
     lab.await_printed(N1, "status", "not finished exchanging");
@@ -261,5 +263,7 @@ fn the_next_primary_finishes_an_interrupted_exchange(backups: &Backups) {
     assert_eq!(backups.ask(ITEMS), "2");
     let triggers = "SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'shop'";
     assert_eq!(backups.ask(triggers), "audited");
-    backups.restore("--remove").exits(0);
+    eventually("the backup service to delete the scratch server", 3 * SOON, || {
+        (!transfer.exists()).then_some(())
+    });
 }
