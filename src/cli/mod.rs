@@ -185,6 +185,7 @@ fn run(arguments: &Arguments) -> Result<CommandResult> {
             (context, _) => conflict::run(&context, keep.as_deref(), *consent),
         },
         Command::ResolveConflicts => conflict::serve(&context()?),
+        Command::Rebuild(options) if options.for_setup => setup::run_copy(|| rebuild::run(&mut context()?, options)),
         Command::Rebuild(options) => rebuild::run(&mut context()?, options),
         Command::AcceptLoss(options) => loss::accept(&mut context()?, options),
         Command::ConfirmOff { node, consent } => loss::confirm_off(&mut context()?, node, *consent),

@@ -36,5 +36,5 @@ pub(crate) use options::{AddOptions, SetupOptions};
 pub(crate) use passwords::change_passwords;
 pub(crate) use profile::change_timing;
 pub(crate) use remove::{remove_all, remove_node};
-pub(crate) use task::serve_task;
+pub(crate) use task::{run_copy, serve_task};
 pub(crate) use timing::Timing;

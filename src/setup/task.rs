@@ -35,6 +35,8 @@ pub(super) const COMMAND: &str = "carry-out";
 pub(super) const COMMAND_LOCK: &str = "setup.lock";
 /// Held by a running task, which may outlive its command.
 const TASK_LOCK: &str = "setup-task.lock";
+/// Held by the rebuild that copies the data to a new node, which may outlive its command too.
+const COPY_LOCK: &str = "setup-copy.lock";
 /// For one check of a cloud, which retries transient errors until then.
 const CLOUD_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -44,6 +46,7 @@ pub(super) enum Task {
     /// The node's name in the cluster, or else its host name.
     NodeName,
     IsCommandRunning,
+    /// Whether a task or the copy of the data is running.
     IsTaskRunning,
     Facts(Query),
     /// Measures the disk space for a copy in this data directory.
@@ -77,6 +80,12 @@ pub(super) fn try_lock(name: &str) -> Result<Option<Lock>> {
     Lock::try_take(&Path::new(RUN_DIRECTORY).join(name))
 }
 
+/// Runs the rebuild of a setup command. If that command is interrupted, the next one waits for the rebuild before it plans.
+pub(crate) fn run_copy<T>(rebuild: impl FnOnce() -> Result<T>) -> Result<T> {
+    let _lock = await_lock(COPY_LOCK)?;
+    rebuild()
+}
+
 pub(crate) fn serve_task() -> Result<()> {
     // Services that a task starts must not inherit the signals that the command has blocked.
     SigSet::all()
@@ -92,8 +101,8 @@ fn run(task: Task) -> Result<String> {
     let cloud_deadline = || Deadline::after(CLOUD_TIMEOUT);
     match task {
         Task::NodeName => answer(Ok(names::own_name())),
-        Task::IsCommandRunning => answer(try_lock(COMMAND_LOCK).map(|lock| lock.is_none())),
-        Task::IsTaskRunning => answer(try_lock(TASK_LOCK).map(|lock| lock.is_none())),
+        Task::IsCommandRunning => answer(is_locked(COMMAND_LOCK)),
+        Task::IsTaskRunning => answer(is_task_running()),
         Task::Facts(query) => answer(node::gather(&query)),
         Task::ProbePorts(probe) => answer(Ok(probe.run())),
         Task::Room(datadir) => answer(Ok(provision::room(&datadir))),
@@ -125,11 +134,23 @@ fn run(task: Task) -> Result<String> {
     }
 }
 
-fn exclusively<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
+fn is_task_running() -> Result<bool> {
+    Ok(is_locked(TASK_LOCK)? || is_locked(COPY_LOCK)?)
+}
+
+fn is_locked(name: &str) -> Result<bool> {
+    Ok(try_lock(name)?.is_none())
+}
+
+fn await_lock(name: &str) -> Result<Lock> {
     let deadline = Deadline::after(Duration::from_secs(10));
-    let _lock = deadline.poll("another setup task to finish", Duration::from_millis(50), || {
-        try_lock(TASK_LOCK)
-    })?;
+    deadline.poll("another setup task to finish", Duration::from_millis(50), || {
+        try_lock(name)
+    })
+}
+
+fn exclusively<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
+    let _lock = await_lock(TASK_LOCK)?;
     work()
 }
 

@@ -51,7 +51,7 @@ pub(crate) struct Options {
     automatic: bool,
     /// By `baton setup`, which has checked the disk space
     #[arg(long, hide = true, alias = "judged")]
-    for_setup: bool,
+    pub(crate) for_setup: bool,
 }
 
 impl Options {

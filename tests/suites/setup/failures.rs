@@ -141,8 +141,8 @@ fn it_is_interrupted_at_each_step_and_repeated() {
             nodes.until("n1", "! systemctl is-active mariadb");
             kill();
         }),
-        ("The data on n2 will be replaced", &lose_ssh),
         ("The data on n2 will be replaced", &reboot),
+        ("The data on n2 will be replaced", &lose_ssh),
     ];
     for (words, interrupt) in steps {
         begin_until(&nodes, &nodes.setup(2), "", words);
@@ -150,7 +150,9 @@ fn it_is_interrupted_at_each_step_and_repeated() {
         eprintln!("{}", end(&nodes));
         nodes.wait_for_writes();
     }
-    nodes.run_on_n1(&nodes.setup(2));
+    // The copy has outlived its connection, so the command waits for it and does not begin another.
+    let output = nodes.run_on_n1(&nodes.setup(2));
+    assert!(!output.contains("Replace the data of n2"), "{output}");
     a_failover_loses_nothing(&nodes);
 }
 
