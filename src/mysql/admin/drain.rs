@@ -137,7 +137,10 @@ fn has_moved_on(before: &Activity, now: &Activity) -> bool {
         // That statement may have opened it.
         (Activity::Statement(_), Activity::Transaction { .. }) => false,
         // It may have written for the first time.
-        (Activity::Transaction { started, id: None }, Activity::Transaction { started: now, .. }) => started != now,
+        (Activity::Transaction { started, id: None }, Activity::Transaction { started: now, .. }) => {
+            started.is_some() && now.is_some() && started != now
+        }
+        (Activity::Transaction { id, .. }, Activity::Transaction { id: now, .. }) => id != now,
         _ => before != now,
     }
 }
@@ -153,7 +156,7 @@ mod tests {
     };
 
     fn transaction(started: &str, id: Option<u64>) -> Activity {
-        let started = started.to_owned();
+        let started = Some(started.to_owned());
         Activity::Transaction { started, id }
     }
 
@@ -177,6 +180,7 @@ mod tests {
         let statement = |text: &str| Activity::Statement(text.to_owned());
         let reading = transaction("10:00", None);
         let writing = transaction("10:00", Some(7));
+        let without_start = |id| Activity::Transaction { started: None, id };
         for (looks, expected) in [
             (vec![Activity::Idle], "reset"),
             (vec![statement("a"), statement("a")], "awaited"),
@@ -189,6 +193,16 @@ mod tests {
             (vec![writing.clone(), transaction("10:00", Some(8))], "not awaited"),
             (vec![writing.clone(), reading.clone()], "not awaited"),
             (vec![reading.clone(), transaction("10:01", None)], "not awaited"),
+            (
+                vec![
+                    reading.clone(),
+                    without_start(None),
+                    without_start(Some(7)),
+                    writing.clone(),
+                ],
+                "awaited",
+            ),
+            (vec![writing.clone(), without_start(Some(8))], "not awaited"),
             (vec![writing, reading, Activity::Idle], "reset"),
         ] {
             assert_eq!(after(State::Working(None), &looks), expected, "{looks:?}");

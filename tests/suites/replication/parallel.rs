@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use mysql::prelude::Queryable;
 use serde_json::Value;
+use support::emoji::EmojiStatement;
 use support::family::family;
 use support::server::SOON;
 use support::{check, eventually};
@@ -46,12 +47,13 @@ fn workers_commit_in_the_order_of_the_primary(lab: &Lab) {
     let reader = block_workers(lab, 100);
     assert_eq!(lab.ids(N2).last(), Some(&100));
     await_count(lab, N2, "1", "INNODB_TRX WHERE trx_state='LOCK WAIT'");
+    let reports_lock = || lab.monitor(N2).said().is_some_and(|reason| reason.contains("rows"));
     eventually("the monitor's report of the lock", SOON, || {
-        lab.monitor(N2)
-            .said()
-            .filter(|reason| reason.contains("rows"))
-            .map(drop)
+        reports_lock().then_some(())
     });
+    let emoji = EmojiStatement::start(lab.server(N2));
+    assert!(reports_lock());
+    drop(emoji);
     drop(reader);
     lab.same_rows(&[N1, N2, N3]);
 }
@@ -174,6 +176,7 @@ fn a_long_transaction_is_visible_and_is_not_started_over() {
     for node in [N2, N3] {
         await_count(&lab, node, "1", "PROCESSLIST WHERE STATE='User sleep'");
     }
+    let _emoji = EmojiStatement::start(lab.server(N2));
     lab.server(N1).crash();
     lab.transition().demote(N1).stop(&[N1]).close();
 

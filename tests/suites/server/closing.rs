@@ -5,6 +5,7 @@ use std::time::Duration;
 use mysql::Conn;
 use mysql::prelude::Queryable;
 
+use support::emoji::EmojiStatement;
 use support::family::family;
 use support::server::{SOON, Server};
 use support::{check, eventually};
@@ -18,6 +19,7 @@ fn no_session_holds_up_a_demotion() {
     check(&server, a_global_read_lock_does_not_hold_up_a_demotion);
     check(&server, an_open_transaction_does_not_hold_up_a_demotion);
     check(&server, the_locks_of_a_backup_do_not_hold_up_a_demotion);
+    check(&server, a_statement_with_an_emoji_does_not_hold_up_a_demotion);
     check(&server, a_long_update_does_not_hold_up_a_demotion);
     check(&server, a_table_that_is_being_changed_does_not_hold_up_a_demotion);
     check(&server, clients_that_come_back_at_once_do_not_hold_up_a_demotion);
@@ -66,6 +68,14 @@ fn an_open_transaction_does_not_hold_up_a_demotion(server: &Server) {
 
 fn the_locks_of_a_backup_do_not_hold_up_a_demotion(server: &Server) {
     demoted_in_spite_of(server, family().backup_locks);
+}
+
+fn a_statement_with_an_emoji_does_not_hold_up_a_demotion(server: &Server) {
+    server.call().run("promote").expect(0);
+    let statement = EmojiStatement::start(server);
+    server.call().run("monitor").expect(8);
+    closes(server);
+    assert!(!statement.is_running());
 }
 
 fn in_background(mut client: Conn, statement: &'static str) -> std::thread::JoinHandle<mysql::Result<()>> {

@@ -1,72 +1,70 @@
-//! What the applier and its parallel workers are doing. The statement is the same for both server families.
+//! What the applier and its parallel workers are doing. Each server family selects their sessions in its own way.
 
 use std::time::Duration;
 
 use super::kill;
+use super::open_transactions::{self, State, Transaction};
+use super::process_list::Session;
 use crate::error::Result;
-use crate::mysql::server::connection::{Connection, Row};
+use crate::mysql::server::connection::Connection;
 use crate::mysql::state::ApplierWork;
 
-/// InnoDB shows the start of a transaction in the system's time zone.
-const THREADS: &str = "SELECT ID AS id, STATE AS state, trx_state, trx_query, trx_rows_modified, GREATEST(0, TIMESTAMPDIFF(SECOND, \
-    trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))) AS age FROM information_schema.PROCESSLIST \
-    LEFT JOIN information_schema.INNODB_TRX ON ID = trx_mysql_thread_id";
+/// A shorter transaction finishes by itself soon enough.
+const LONG_TRANSACTION: Duration = Duration::from_secs(2);
 
-/// `appliers` is the condition that selects the applier's threads.
-fn threads(connection: &mut Connection, appliers: &str) -> Result<Vec<Row>> {
-    connection.rows(&format!("{THREADS} WHERE {appliers}"))
+/// The transaction of this thread, if it makes progress.
+fn progressing<'a>(thread: &Session, transactions: &'a [Transaction]) -> Option<&'a Transaction> {
+    let transaction = open_transactions::of_session(transactions, thread.id)?;
+    (transaction.state == State::Running && !thread.state.starts_with("Waiting")).then_some(transaction)
 }
 
-fn state(thread: &Row) -> &str {
-    thread.get(&["state"]).unwrap_or_default()
+fn transaction_state(thread: &Session, transactions: &[Transaction]) -> Option<State> {
+    open_transactions::of_session(transactions, thread.id).map(|transaction| transaction.state)
 }
 
-fn is_working(thread: &Row) -> bool {
-    thread.get(&["trx_state"]) == Some("RUNNING") && !state(thread).starts_with("Waiting")
-}
-
-fn awaited_lock(thread: &Row) -> Option<String> {
-    let state = state(thread);
-    if state.starts_with("Waiting") && state.contains("lock") {
-        return Some(state.to_owned());
+fn awaited_lock(thread: &Session, transactions: &[Transaction]) -> Option<String> {
+    if thread.state.starts_with("Waiting") && thread.state.contains("lock") {
+        return Some(thread.state.clone());
     }
-    if thread.get(&["trx_state"]) != Some("LOCK WAIT") {
+    if transaction_state(thread, transactions) != Some(State::LockWait) {
         return None;
     }
-    Some(match thread.get(&["trx_query"]) {
-        Some(query) => format!("rows, for {} ...", first_words(query)),
-        None => "rows".to_owned(),
-    })
+    if thread.statement.is_empty() {
+        return Some("rows".to_owned());
+    }
+    Some(format!("rows, for {} ...", first_words(&thread.statement)))
 }
 
 /// Workers also wait for each other's locks. That ends by itself as long as one of them makes progress.
-pub(super) fn blocking_lock(connection: &mut Connection, appliers: &str) -> Result<Option<String>> {
-    let threads = threads(connection, appliers)?;
-    let is_ending = |thread: &Row| matches!(thread.get(&["trx_state"]), Some("ROLLING BACK" | "COMMITTING"));
-    if threads.iter().any(|thread| is_working(thread) || is_ending(thread)) {
-        return Ok(None);
+pub(super) fn blocking_lock(connection: &mut Connection, appliers: &[Session]) -> Result<Option<String>> {
+    let transactions = open_transactions::all(connection)?;
+    for thread in appliers {
+        let is_ending = transaction_state(thread, &transactions) == Some(State::Ending);
+        if is_ending || progressing(thread, &transactions).is_some() {
+            return Ok(None);
+        }
     }
-    Ok(threads.iter().find_map(awaited_lock))
+    Ok(appliers.iter().find_map(|thread| awaited_lock(thread, &transactions)))
 }
 
 /// The oldest transaction that makes progress.
-pub(super) fn work(connection: &mut Connection, appliers: &str) -> Result<Option<ApplierWork>> {
-    let mut running = Vec::new();
-    for thread in threads(connection, appliers)?.into_iter().filter(is_working) {
-        running.push(ApplierWork {
-            age: Duration::from_secs(thread.number(&["age"])?),
-            rows: thread.number(&["trx_rows_modified"])?,
-        });
-    }
-    Ok(running.into_iter().max_by_key(|work| (work.age, work.rows)))
+pub(super) fn work(connection: &mut Connection, appliers: &[Session]) -> Result<Option<ApplierWork>> {
+    let transactions = open_transactions::all(connection)?;
+    let running = appliers.iter().filter_map(|thread| progressing(thread, &transactions));
+    let oldest = running.max_by_key(|transaction| (transaction.age, transaction.changed_rows));
+    Ok(oldest.map(|transaction| ApplierWork {
+        age: transaction.age,
+        rows: transaction.changed_rows,
+    }))
 }
 
-/// Kills the workers that wait for a lock or are in a long transaction, which is rolled back. Short ones finish by themselves.
-pub(super) fn abort_workers(connection: &mut Connection, appliers: &str) -> Result<()> {
-    for thread in threads(connection, appliers)? {
-        let is_long = is_working(&thread) && thread.number(&["age"])? > 1;
-        if is_long || awaited_lock(&thread).is_some() {
-            kill(connection, thread.number(&["id"])?)?;
+/// Kills the workers that wait for a lock or are in a long transaction, which is rolled back.
+pub(super) fn abort_workers(connection: &mut Connection, appliers: &[Session]) -> Result<()> {
+    let transactions = open_transactions::all(connection)?;
+    for thread in appliers {
+        let is_long = progressing(thread, &transactions).is_some_and(|transaction| transaction.age >= LONG_TRANSACTION);
+        if is_long || awaited_lock(thread, &transactions).is_some() {
+            kill(connection, thread.id)?;
         }
     }
     Ok(())

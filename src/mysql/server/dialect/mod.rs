@@ -13,10 +13,12 @@ pub(crate) mod listing;
 pub(crate) mod logs;
 pub(crate) mod mariadb;
 pub(crate) mod mysql;
+mod open_transactions;
 pub(crate) mod own_tables;
 pub(crate) mod pacing;
 pub(crate) mod passwords;
 pub(crate) mod probe;
+mod process_list;
 pub(crate) mod remote_tables;
 pub(crate) mod replay;
 pub(crate) mod rescue;
@@ -125,12 +127,11 @@ fn allowed<T>(answer: Result<T>) -> Result<Option<T>> {
     }
 }
 
-/// Ends every session that the query returns as `id`, apart from those in `except`.
-fn end_each(connection: &mut Connection, sessions: &str, except: &[u64]) -> Result<()> {
-    for row in connection.rows(sessions)? {
-        let session = row.number(&["id"])?;
-        if !except.contains(&session) {
-            kill(connection, session)?;
+/// Ends the sessions of all clients, apart from this connection and those in `except`.
+fn end_client_sessions(connection: &mut Connection, except: &[u64]) -> Result<()> {
+    for session in process_list::others(connection)? {
+        if session.is_client() && !except.contains(&session.id) {
+            kill(connection, session.id)?;
         }
     }
     Ok(())

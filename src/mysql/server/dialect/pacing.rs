@@ -1,5 +1,6 @@
 //! What a live server shows about the effect of a backup or a copy on its sessions.
 
+use super::process_list;
 use crate::error::Result;
 use crate::mysql::server::connection::Connection;
 
@@ -10,16 +11,24 @@ pub(crate) struct RedoLog {
 
 /// Whether the lock of `mariadb-backup` blocks a client or the applier.
 pub(crate) fn backup_blocks_sessions(connection: &mut Connection) -> Result<bool> {
-    let query = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for backup lock' \
-        AND COALESCE(INFO, '') NOT LIKE 'BACKUP STAGE%' LIMIT 1";
-    Ok(!connection.rows(query)?.is_empty())
+    Ok(states_beside_backup(connection)?
+        .iter()
+        .any(|state| state == "Waiting for backup lock"))
 }
 
 /// Whether a session waits for a backup lock, a global read lock, or a lock on a whole table. Row locks have no such state.
 pub(crate) fn has_lock_waits(connection: &mut Connection) -> Result<bool> {
-    let query = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for % lock' \
-        AND COALESCE(INFO, '') NOT LIKE 'BACKUP STAGE%' LIMIT 1";
-    Ok(!connection.rows(query)?.is_empty())
+    let states = states_beside_backup(connection)?;
+    Ok(states
+        .iter()
+        .any(|state| state.starts_with("Waiting for ") && state.ends_with(" lock")))
+}
+
+/// The states of all sessions, except one in which `mariadb-backup` takes its locks.
+fn states_beside_backup(connection: &mut Connection) -> Result<Vec<String>> {
+    let mut sessions = process_list::all(connection)?;
+    sessions.retain(|session| !session.statement.starts_with("BACKUP STAGE"));
+    Ok(sessions.into_iter().map(|session| session.state).collect())
 }
 
 /// On MySQL. After its file copy, a clone makes schema changes and XA commits wait.

@@ -2,6 +2,7 @@
 //! The statements are the same for all server families.
 
 use super::own_tables::PROBE;
+use super::process_list;
 use super::status::Named;
 use crate::error::{Error, Result};
 use crate::mysql::server::connection::Connection;
@@ -84,11 +85,15 @@ pub(crate) fn logged_transactions(connection: &mut Connection) -> Result<u64> {
 
 /// Leaves out the agent's own account.
 pub(crate) fn running_statements(connection: &mut Connection) -> Result<u64> {
-    let row = connection.row(
-        "SELECT COUNT(*) AS value FROM information_schema.PROCESSLIST \
-         WHERE COMMAND IN ('Query', 'Execute') AND USER <> SUBSTRING_INDEX(USER(), '@', 1)",
-    )?;
-    row.number(&["value"])
+    let own = connection.row("SELECT SUBSTRING_INDEX(USER(), '@', 1) AS name")?;
+    let own = own.text(&["name"])?;
+    let mut count = 0;
+    for session in process_list::all(connection)? {
+        if matches!(session.command.as_str(), "Query" | "Execute") && session.user != own {
+            count += 1;
+        }
+    }
+    Ok(count)
 }
 
 /// Empty without a binary log.

@@ -1,13 +1,11 @@
 //! Statements that get a replica past what stops it: for `baton repair`, and for a promotion after `baton accept-loss`.
 
 use super::logs::Place;
-use super::{Family, Product, Version};
+use super::{Family, Product, Version, process_list};
 use crate::error::Result;
 use crate::mysql::gtid::GtidState;
 use crate::mysql::server::connection::{Connection, quote};
 
-const APPLIER_STATES: &str =
-    "SELECT STATE AS state FROM information_schema.PROCESSLIST WHERE USER = 'system user' AND STATE <> ''";
 const COORDINATOR_DONE: &str = "has read all relay log";
 const WORKER_IDLE: [&str; 2] = ["Waiting for work from", "Waiting for an event from Coordinator"];
 const FAILED_TRANSACTION: &str = "SELECT APPLYING_TRANSACTION AS gtid FROM \
@@ -113,8 +111,11 @@ impl Rescue {
     /// Whether the applier and its workers wait for more events. The receiver must be stopped.
     pub(crate) fn is_applier_idle(&mut self) -> Result<bool> {
         let mut is_done = false;
-        for row in self.connection.rows(APPLIER_STATES)? {
-            let state = row.text(&["state"])?;
+        for session in process_list::all(&mut self.connection)? {
+            let state = &session.state;
+            if session.user != "system user" || state.is_empty() {
+                continue;
+            }
             if state.contains(COORDINATOR_DONE) {
                 is_done = true;
             } else if !WORKER_IDLE.iter().any(|idle| state.starts_with(idle)) {

@@ -5,17 +5,12 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::process_list::{self, Session};
 use super::table::identifier;
 use super::{column, users, variables};
 use crate::error::Result;
 use crate::mysql::server::connection::Connection;
 
-/// A host without its port, and the accounts that are logged in from there.
-const SESSIONS: &str = "SELECT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS place, GROUP_CONCAT(DISTINCT USER) AS accounts \
-    FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() AND HOST <> '' \
-    AND USER NOT IN ('system user', 'event_scheduler', 'unauthenticated user') GROUP BY place";
-const REPLICAS: &str = "SELECT DISTINCT REGEXP_REPLACE(HOST, ':[0-9]+$', '') AS host \
-    FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
 /// A table that the server cannot open has no engine.
 const STANDARD_ENGINES: [&str; 10] = [
     "",
@@ -98,10 +93,11 @@ impl ServerSettings {
 /// Everything except the tables.
 pub(crate) fn settings(connection: &mut Connection) -> Result<ServerSettings> {
     let product = super::product(connection)?;
+    let sessions = process_list::others(connection)?;
     let mut settings = ServerSettings {
         variables: variables::global(connection)?,
-        sessions: pairs(connection, SESSIONS, ["place", "accounts"])?,
-        replicas: column(connection, REPLICAS, "host")?,
+        sessions: accounts_by_host(&sessions),
+        replicas: replica_hosts(&sessions),
         ..ServerSettings::default()
     };
     // An agent's account from a manual setup may not read the following, and MySQL may run without performance_schema.
@@ -144,6 +140,26 @@ pub(crate) fn risky_tables(connection: &mut Connection) -> Result<RiskyTables> {
         }
     }
     Ok(risky)
+}
+
+fn accounts_by_host(sessions: &[Session]) -> BTreeMap<String, String> {
+    let mut by_host: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for session in sessions {
+        let (host, _) = session.client();
+        if !host.is_empty() && !session.is_internal() && session.user != "unauthenticated user" {
+            by_host.entry(host).or_default().insert(&session.user);
+        }
+    }
+    let hosts = by_host.into_iter();
+    hosts
+        .map(|(host, accounts)| (host.to_owned(), Vec::from_iter(accounts).join(",")))
+        .collect()
+}
+
+fn replica_hosts(sessions: &[Session]) -> Vec<String> {
+    let replicas = sessions.iter().filter(|session| session.sends_binlog());
+    let hosts: BTreeSet<&str> = replicas.map(|session| session.client().0).collect();
+    hosts.into_iter().map(str::to_owned).collect()
 }
 
 fn pairs(connection: &mut Connection, query: &str, [key, value]: [&str; 2]) -> Result<BTreeMap<String, String>> {

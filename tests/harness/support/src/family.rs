@@ -69,6 +69,8 @@ pub struct Family {
     pub waiting: &'static str,
     /// The command, as the process list names it, that sends the binary log to a replica.
     pub dump: &'static str,
+    /// A table of the sessions that can be read whatever text their statements have.
+    pub process_list: &'static str,
     /// The locks that a backup takes.
     pub backup_locks: &'static [&'static str],
     /// What the monitor of a primary without replicas says meanwhile.
@@ -145,6 +147,7 @@ const MARIADB: Family = Family {
     sends_acks: "Rpl_semi_sync_slave_status",
     waiting: "Rpl_semi_sync_master_wait_sessions",
     dump: "Binlog Dump",
+    process_list: "information_schema.PROCESSLIST",
     backup_locks: &["BACKUP STAGE START", "BACKUP STAGE BLOCK_COMMIT"],
     during_backup: "a lock blocks all writes",
     leave_out: "SET GLOBAL replicate_wild_ignore_table='app.scratch%'",
@@ -219,6 +222,7 @@ const MYSQL: Family = Family {
     sends_acks: "Rpl_semi_sync_replica_status",
     waiting: "Rpl_semi_sync_source_wait_sessions",
     dump: "Binlog Dump GTID",
+    process_list: "performance_schema.processlist",
     backup_locks: &["LOCK INSTANCE FOR BACKUP"],
     during_backup: "no semi-sync replica",
     leave_out: "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE=('app.scratch%')",

@@ -11,6 +11,7 @@
 pub mod bench;
 pub mod bmc;
 pub mod cloud_api;
+pub mod emoji;
 pub mod family;
 pub mod mount;
 mod process;

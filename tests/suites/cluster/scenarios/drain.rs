@@ -12,6 +12,12 @@ const LARGE_TRANSACTION: PerFamily = any_family(
     "BEGIN; INSERT INTO app.writes WITH RECURSIVE counter (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM counter WHERE n < 250) \
      SELECT 4200000000 + 250 * a.n + b.n, 0 FROM counter a, counter b",
 );
+/// While it runs, MySQL 9 refuses queries of `PROCESSLIST` and `INNODB_TRX`. It uses the socket, so only the demotion ends it.
+const RUN_EMOJI_STATEMENT: PerFamily = any_family(
+    r#"client=$(command -v mariadb || command -v mysql)
+    $client --default-character-set=utf8mb4 -e "START TRANSACTION WITH CONSISTENT SNAPSHOT; SELECT '🙂', SLEEP(600)" >/dev/null 2>&1 &
+    timeout 60 sh -c "until $client -e 'SHOW PROCESSLIST' | grep 'User sleep.*600'; do sleep 0.1; done""#,
+);
 /// The open transaction keeps the command in its drain.
 const KILL_WHILE_HOLDING: PerFamily = any_family(
     "baton switchover {replica} --yes & \
@@ -41,6 +47,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 ],
             )),
             Cluster("crm_resource --clear --resource db-clone"),
+            Shell(Primary, RUN_EMOJI_STATEMENT),
             Session(Primary, LARGE_TRANSACTION),
             Expect(Prints(
                 Replica,

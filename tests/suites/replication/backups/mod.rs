@@ -20,6 +20,7 @@ use mysql::prelude::Queryable;
 use mysql::{Conn, OptsBuilder};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use support::family::family;
 use support::server::{SOON, Server, server_of};
 use support::{eventually, scratch, write};
 use tempfile::TempDir;
@@ -182,8 +183,8 @@ impl Backups {
     /// Waits until a session on this node meets a condition on the process list. Returns its ID.
     #[track_caller]
     fn await_session(&self, node: usize, condition: &str) -> String {
-        let query =
-            format!("SELECT ID FROM information_schema.PROCESSLIST WHERE ID != CONNECTION_ID() AND {condition}");
+        let sessions = family().process_list;
+        let query = format!("SELECT ID FROM {sessions} WHERE ID != CONNECTION_ID() AND {condition}");
         eventually(condition, 3 * SOON, || {
             Some(self.lab.server(node).ask(&query)).filter(|id| !id.is_empty())
         })

@@ -8,7 +8,8 @@ mod two_way;
 
 use std::time::Duration;
 
-use super::{Version, allowed, applier, end_each, has_data, source};
+use super::process_list::{self, Session};
+use super::{Version, allowed, applier, end_client_sessions, has_data, source};
 use crate::error::Result;
 use crate::mysql::decide::start::Recovery;
 use crate::mysql::gtid::Position;
@@ -32,14 +33,6 @@ const DELETIONS: &str = "SELECT CAST(UNIX_TIMESTAMP() - SUM(IF(VARIABLE_NAME = '
     ('UPTIME', 'COM_START_SLAVE', 'COM_START_ALL_SLAVES', 'COM_CHANGE_MASTER', 'COM_RESET', 'COM_FLUSH') HAVING COUNT(*) = 6";
 /// Greater than every id of a thread.
 const FIRST_DELETION: u64 = 1 << 48;
-
-/// Selects the applier and its workers from the process list.
-const APPLIERS: &str = "COMMAND IN ('Slave_SQL', 'Slave_worker')";
-
-/// Sessions that a demotion may end: all but replication, the server's own threads and this connection.
-const CLIENT_SESSIONS: &str = "SELECT ID AS id FROM information_schema.PROCESSLIST \
-    WHERE USER NOT IN ('system user', 'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Daemon', 'Slave_IO', \
-    'Slave_SQL', 'Slave_worker') AND ID <> CONNECTION_ID()";
 
 /// How many seconds STOP SLAVE waits for a dead source, while it tries to close the source's side of the connection. The default of 5
 /// delays every promotion after a power failure; 0 means more than two minutes.
@@ -212,11 +205,13 @@ impl Database for MariaDb {
     }
 
     fn lock_blocking_applier(&mut self) -> Result<Option<String>> {
-        applier::blocking_lock(&mut self.connection, APPLIERS)
+        let appliers = appliers(&mut self.connection)?;
+        applier::blocking_lock(&mut self.connection, &appliers)
     }
 
     fn applier_work(&mut self) -> Result<Option<ApplierWork>> {
-        applier::work(&mut self.connection, APPLIERS)
+        let appliers = appliers(&mut self.connection)?;
+        applier::work(&mut self.connection, &appliers)
     }
 
     /// With both threads stopped, this would delete the relay log: the caller knows that one runs.
@@ -237,7 +232,8 @@ impl Database for MariaDb {
     }
 
     fn abort_workers(&mut self) -> Result<()> {
-        applier::abort_workers(&mut self.connection, APPLIERS)
+        let appliers = appliers(&mut self.connection)?;
+        applier::abort_workers(&mut self.connection, &appliers)
     }
 
     fn disable_workers(&mut self) -> Result<()> {
@@ -330,8 +326,15 @@ impl Database for MariaDb {
 
     /// KILL CONNECTION, never KILL QUERY: after KILL QUERY, a session that waits for an acknowledgement returns OK.
     fn end_sessions(&mut self, except: &[u64]) -> Result<()> {
-        end_each(&mut self.connection, CLIENT_SESSIONS, except)
+        end_client_sessions(&mut self.connection, except)
     }
+}
+
+/// The applier and its workers.
+fn appliers(connection: &mut Connection) -> Result<Vec<Session>> {
+    let mut sessions = process_list::all(connection)?;
+    sessions.retain(|session| matches!(session.command.as_str(), "Slave_SQL" | "Slave_worker"));
+    Ok(sessions)
 }
 
 fn acknowledging(on: bool) -> String {

@@ -13,9 +13,10 @@ mod variables;
 
 use std::time::Duration;
 
+use super::process_list::{self, Session};
 use super::source::needs_reset;
 use super::status::Named;
-use super::{allowed, applier, end_each, has_data};
+use super::{allowed, applier, column, end_client_sessions, has_data, kill};
 use crate::error::{Error, Result};
 use crate::mysql::decide::reason::Reason;
 use crate::mysql::gtid::Position;
@@ -27,23 +28,15 @@ use crate::sys::deadline::Deadline;
 use semi_sync::SemiSyncNames;
 use source::change_source;
 
-/// Sessions that a demotion may end: all but replication, the server's own threads and this connection.
-const CLIENT_SESSIONS: &str = "SELECT ID AS id FROM information_schema.PROCESSLIST \
-    WHERE USER NOT IN ('system user', 'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Binlog Dump GTID', \
-    'Daemon') AND ID <> CONNECTION_ID()";
-
 /// When the server was started. Every account may run this query.
 const STARTED: &str = "SELECT CAST(UNIX_TIMESTAMP() - VARIABLE_VALUE AS UNSIGNED) AS since \
     FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime'";
 /// Counts the statements that may delete received transactions. The Performance Schema does not have these counters.
 const DELETIONS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_reset', 'Com_change_replication_source')";
 
-/// Selects the threads that apply transactions: the workers, whose name sorts last, or else the SQL thread. In a trigger, they are
-/// listed as the definer. The receiver and the coordinator count only while they wait for a lock, because their transactions just
-/// save positions. Without the Performance Schema, all replication threads count.
-const APPLIERS: &str = "ID IN (SELECT PROCESSLIST_ID FROM performance_schema.threads WHERE NAME = \
-    (SELECT MAX(NAME) FROM performance_schema.threads WHERE NAME REGEXP '^thread/sql/(replica|slave)_(sql|worker)$')) \
-    OR (USER = 'system user' AND (STATE LIKE 'Waiting%lock' OR NOT @@performance_schema))";
+/// The workers, whose name sorts last, or else the SQL thread.
+const APPLIERS: &str = "SELECT PROCESSLIST_ID AS id FROM performance_schema.threads WHERE NAME = \
+    (SELECT MAX(NAME) FROM performance_schema.threads WHERE NAME REGEXP '^thread/sql/(replica|slave)_(sql|worker)$')";
 
 /// The applier's coordinator. It has the second name under `terminology_use_previous`.
 const COORDINATOR: &str = "SELECT PROCESSLIST_ID AS id FROM performance_schema.threads \
@@ -166,7 +159,9 @@ impl MySql {
         if !unfinished.iter().any(|row| row.get(&["gtid"]).is_some_and(is_open)) {
             return Ok(());
         }
-        end_each(&mut self.connection, COORDINATOR, &[])?;
+        for coordinator in self.connection.rows(COORDINATOR)? {
+            kill(&mut self.connection, coordinator.number(&["id"])?)?;
+        }
         let ended = Deadline::after(ROLLBACK_TIMEOUT).poll("stopping the applier", ROLLBACK_STEP, || {
             Ok(self.connection.rows(COORDINATOR)?.is_empty().then_some(()))
         });
@@ -248,11 +243,13 @@ impl Database for MySql {
     }
 
     fn lock_blocking_applier(&mut self) -> Result<Option<String>> {
-        applier::blocking_lock(&mut self.connection, APPLIERS)
+        let appliers = appliers(&mut self.connection)?;
+        applier::blocking_lock(&mut self.connection, &appliers)
     }
 
     fn applier_work(&mut self) -> Result<Option<ApplierWork>> {
-        applier::work(&mut self.connection, APPLIERS)
+        let appliers = appliers(&mut self.connection)?;
+        applier::work(&mut self.connection, &appliers)
     }
 
     fn start_applier(&mut self) -> Result<()> {
@@ -283,7 +280,8 @@ impl Database for MySql {
     }
 
     fn abort_workers(&mut self) -> Result<()> {
-        applier::abort_workers(&mut self.connection, APPLIERS)
+        let appliers = appliers(&mut self.connection)?;
+        applier::abort_workers(&mut self.connection, &appliers)
     }
 
     fn disable_workers(&mut self) -> Result<()> {
@@ -383,13 +381,30 @@ impl Database for MySql {
     /// disconnected first. After that the wait can end without a confirmation.
     fn end_sessions(&mut self, except: &[u64]) -> Result<()> {
         self.set("offline_mode", "ON")?;
-        end_each(&mut self.connection, CLIENT_SESSIONS, except)?;
+        end_client_sessions(&mut self.connection, except)?;
         // This takes a second, in which no client can connect.
         match self.observe()?.semi_sync.waiting {
             0 => Ok(()),
             _ => self.disable_semi_sync(),
         }
     }
+}
+
+/// The threads that apply transactions. In a trigger, they are listed as the definer. The receiver and the coordinator count only while
+/// they wait for a lock, because their transactions just save positions. Without the Performance Schema, all replication threads count.
+fn appliers(connection: &mut Connection) -> Result<Vec<Session>> {
+    let performance_schema = connection.row("SELECT @@performance_schema AS enabled")?;
+    let has_performance_schema = performance_schema.switch(&["enabled"])?;
+    let ids = column(connection, APPLIERS, "id")?;
+    let mut appliers = Vec::new();
+    for session in process_list::all(connection)? {
+        let is_replication = session.user == "system user";
+        let waits_for_lock = session.state.starts_with("Waiting") && session.state.ends_with("lock");
+        if ids.contains(&session.id.to_string()) || (is_replication && (waits_for_lock || !has_performance_schema)) {
+            appliers.push(session);
+        }
+    }
+    Ok(appliers)
 }
 
 fn switch(on: bool) -> &'static str {

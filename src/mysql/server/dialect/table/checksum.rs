@@ -9,12 +9,11 @@ use serde::{Deserialize, Serialize};
 use super::{Column, Table, identifier};
 use crate::error::Result;
 use crate::mysql::server::connection::{Connection, Row, quote};
+use crate::mysql::server::dialect::{column, process_list};
 
 const OF_APPLICATIONS: &str =
     "TABLE_SCHEMA NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys', 'baton')";
 const SCHEMA_CHANGES: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_table', 'Com_rename_table')";
-const RUNNING_CHANGES: &str = "SELECT COUNT(*) AS Value FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() \
-    AND UPPER(LEFT(INFO, 1000)) RLIKE '(ALTER|RENAME)[[:space:]]'";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct TableName {
@@ -114,10 +113,17 @@ fn by_table(connection: &mut Connection, query: &str) -> Result<BTreeMap<TableNa
 
 /// A text that changes when an `ALTER TABLE` or `RENAME TABLE` begins or ends. The server counts only the beginning.
 pub(crate) fn schema_activity(connection: &mut Connection) -> Result<String> {
-    let mut rows = connection.rows(SCHEMA_CHANGES)?;
-    rows.push(connection.row(RUNNING_CHANGES)?);
-    let counts: Vec<&str> = rows.iter().filter_map(|row| row.get(&["Value"])).collect();
-    Ok(counts.join(" "))
+    let begun = column(connection, SCHEMA_CHANGES, "Value")?;
+    let sessions = process_list::all(connection)?;
+    let running = sessions.iter().filter(|session| may_change_schema(&session.statement));
+    Ok(format!("{} {}", begun.join(" "), running.count()))
+}
+
+/// The keyword may follow a comment directly, as in `/* migration */ALTER TABLE`.
+fn may_change_schema(statement: &str) -> bool {
+    let statement = statement.to_ascii_uppercase();
+    let mut words = statement.split_whitespace();
+    words.any(|word| word.ends_with("ALTER") || word.ends_with("RENAME"))
 }
 
 impl Layout {
