@@ -205,6 +205,10 @@ fn await_idle(node: &Node) -> Result<()> {
     if is_idle()?.is_none() {
         let waiting_for = format!("a step of an interrupted command to finish on {}", node.name);
         output::say(&format!("Waiting for {waiting_for}."));
+        output::say(&format!(
+            "If baton status shows a rebuild there, this stops it: baton rebuild {} --cancel",
+            node.name
+        ));
         Deadline::after(CHANGE_TIMEOUT).poll(&waiting_for, Duration::from_secs(1), is_idle)?;
     }
     Ok(())

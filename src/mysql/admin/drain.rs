@@ -136,9 +136,24 @@ fn has_moved_on(before: &Activity, now: &Activity) -> bool {
     match (before, now) {
         // That statement may have opened it.
         (Activity::Statement(_), Activity::Transaction { .. }) => false,
+        // The server does not show which transaction this is, or whether InnoDB knows of it.
+        (
+            Activity::Transaction {
+                started: None,
+                id: None,
+            },
+            _,
+        )
+        | (
+            _,
+            Activity::Transaction {
+                started: None,
+                id: None,
+            },
+        ) => false,
         // It may have written for the first time.
         (Activity::Transaction { started, id: None }, Activity::Transaction { started: now, .. }) => {
-            started.is_some() && now.is_some() && started != now
+            now.is_some() && started != now
         }
         (Activity::Transaction { id, .. }, Activity::Transaction { id: now, .. }) => id != now,
         _ => before != now,
@@ -202,6 +217,7 @@ mod tests {
                 ],
                 "awaited",
             ),
+            (vec![writing.clone(), without_start(None), statement("a")], "awaited"),
             (vec![writing.clone(), without_start(Some(8))], "not awaited"),
             (vec![writing, reading, Activity::Idle], "reset"),
         ] {

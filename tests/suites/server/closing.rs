@@ -7,6 +7,7 @@ use mysql::prelude::Queryable;
 
 use support::emoji::EmojiStatement;
 use support::family::family;
+use support::mount::Mount;
 use support::server::{SOON, Server};
 use support::{check, eventually};
 
@@ -24,6 +25,19 @@ fn no_session_holds_up_a_demotion() {
     check(&server, a_table_that_is_being_changed_does_not_hold_up_a_demotion);
     check(&server, clients_that_come_back_at_once_do_not_hold_up_a_demotion);
     check(&server, a_prepared_transaction_may_be_committed_afterwards_on_mysql);
+}
+
+/// MariaDB needs a temporary file for the table of its sessions.
+#[test]
+fn a_full_tmpdir_does_not_hold_up_a_demotion() {
+    let server = Server::new();
+    let tmpdir = server.path("small-tmpdir");
+    let server = server.configured(&format!("tmpdir={}", tmpdir.display()));
+    std::fs::create_dir(&tmpdir).unwrap();
+    let _disk = Mount::at(tmpdir.clone(), &["-t", "tmpfs", "-o", "size=2m,mode=1777", "tmpfs"]);
+    server.call().run("start").expect(0);
+    std::fs::write(tmpdir.join("filler"), vec![0; 4 << 20]).unwrap_err();
+    demoted_in_spite_of(&server, &["LOCK TABLES t WRITE"]);
 }
 
 /// An administrator runs `hold` and keeps his session: no server ends that by itself when it closes.

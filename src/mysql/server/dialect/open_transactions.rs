@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::process_list::ER_CANNOT_CONVERT_STRING;
 use crate::error::{Error, Result};
 use crate::mysql::server::connection::{Connection, Row};
 
+/// MySQL 9 answers every query of `INNODB_TRX` with this error while a transaction runs a statement that does not fit into `utf8mb3`.
+const ER_CANNOT_CONVERT_STRING: u16 = 3854;
 /// A transaction that has neither written nor locked anything has the ID 0, or an ID of at least this value.
 const FIRST_PLACEHOLDER_ID: u64 = 1 << 48;
 
@@ -83,12 +84,17 @@ fn real_id(id: u64) -> Option<u64> {
     (1..FIRST_PLACEHOLDER_ID).contains(&id).then_some(id)
 }
 
-/// InnoDB's status omits the transactions that have only read, so those come from the Performance Schema.
+/// InnoDB's status omits the transactions that have only read, so those come from the Performance Schema, if the account may read it.
+/// The status also omits what exceeds 1 MiB, or the room in `tmpdir`.
 fn without_innodb_trx(connection: &mut Connection) -> Result<Vec<Transaction>> {
     let status = connection.row("SHOW ENGINE INNODB STATUS")?;
     let entries = status.text(&["Status"])?.split("\n---TRANSACTION ").skip(1);
     let mut transactions: Vec<Transaction> = entries.filter_map(from_status).collect();
-    for row in connection.rows(EXPLICIT_TRANSACTIONS)? {
+    let explicit = match connection.rows(EXPLICIT_TRANSACTIONS) {
+        Err(Error::Sql { .. }) => Vec::new(),
+        result => result?,
+    };
+    for row in explicit {
         let session = row.number(&["session"])?;
         if of_session(&transactions, session).is_none() {
             transactions.push(Transaction {

@@ -3,12 +3,8 @@
 use crate::error::{Error, Result};
 use crate::mysql::server::connection::{Connection, Row};
 
-/// MySQL 9 answers every query of `PROCESSLIST` and `INNODB_TRX` with this error while any session runs a statement that does not fit
-/// into `utf8mb3`, such as one with an emoji or a binary literal.
-pub(super) const ER_CANNOT_CONVERT_STRING: u16 = 3854;
-
-const SESSIONS: &str =
-    "SELECT ID, USER, HOST, COMMAND, TIME, STATE, LEFT(INFO, 1000) AS INFO FROM information_schema.PROCESSLIST";
+/// How much of a statement `SHOW PROCESSLIST` has.
+const SHOWN_STATEMENT_LENGTH: usize = 100;
 
 pub(super) struct Session {
     pub(super) id: u64,
@@ -66,11 +62,19 @@ impl Session {
     }
 }
 
-/// `SHOW PROCESSLIST` is the second choice: it has only 100 characters of a statement, and MySQL can be configured to answer it from
-/// the Performance Schema, which may lack sessions.
 pub(super) fn all(connection: &mut Connection) -> Result<Vec<Session>> {
-    let rows = match connection.rows(SESSIONS) {
-        Err(Error::Sql { code, .. }) if code == ER_CANNOT_CONVERT_STRING => connection.rows("SHOW PROCESSLIST")?,
+    with_statement_length(connection, SHOWN_STATEMENT_LENGTH)
+}
+
+/// The table cannot always be read. MariaDB needs room in `tmpdir` for it, and MySQL 9 fails while any session runs a statement that
+/// does not fit into `utf8mb3`, such as one with an emoji or a binary literal. `SHOW PROCESSLIST` is only the second choice: it shortens
+/// statements, and MySQL can be configured to answer it from the Performance Schema, which may lack sessions.
+pub(super) fn with_statement_length(connection: &mut Connection, length: usize) -> Result<Vec<Session>> {
+    let query = format!(
+        "SELECT ID, USER, HOST, COMMAND, TIME, STATE, LEFT(INFO, {length}) AS INFO FROM information_schema.PROCESSLIST"
+    );
+    let rows = match connection.rows(&query) {
+        Err(Error::Sql { .. }) => connection.rows("SHOW PROCESSLIST")?,
         result => result?,
     };
     rows.iter().map(Session::of).collect()

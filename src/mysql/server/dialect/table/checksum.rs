@@ -13,6 +13,8 @@ use crate::mysql::server::dialect::{column, process_list};
 
 const OF_APPLICATIONS: &str =
     "TABLE_SCHEMA NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys', 'baton')";
+/// Enough for the comments that migration tools put before a statement.
+const STATEMENT_LENGTH: usize = 1000;
 const SCHEMA_CHANGES: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_table', 'Com_rename_table')";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -114,7 +116,7 @@ fn by_table(connection: &mut Connection, query: &str) -> Result<BTreeMap<TableNa
 /// A text that changes when an `ALTER TABLE` or `RENAME TABLE` begins or ends. The server counts only the beginning.
 pub(crate) fn schema_activity(connection: &mut Connection) -> Result<String> {
     let begun = column(connection, SCHEMA_CHANGES, "Value")?;
-    let sessions = process_list::all(connection)?;
+    let sessions = process_list::with_statement_length(connection, STATEMENT_LENGTH)?;
     let running = sessions.iter().filter(|session| may_change_schema(&session.statement));
     Ok(format!("{} {}", begun.join(" "), running.count()))
 }
