@@ -133,24 +133,17 @@ fn update(open: &mut BTreeMap<Client, State>, sessions: &[(u16, Activity)]) -> B
 }
 
 fn has_moved_on(before: &Activity, now: &Activity) -> bool {
+    // The server does not always show which transaction a session has, or whether InnoDB knows of it.
+    let unidentified = Activity::Transaction {
+        started: None,
+        id: None,
+    };
+    if *before == unidentified || *now == unidentified {
+        return false;
+    }
     match (before, now) {
         // That statement may have opened it.
         (Activity::Statement(_), Activity::Transaction { .. }) => false,
-        // The server does not show which transaction this is, or whether InnoDB knows of it.
-        (
-            Activity::Transaction {
-                started: None,
-                id: None,
-            },
-            _,
-        )
-        | (
-            _,
-            Activity::Transaction {
-                started: None,
-                id: None,
-            },
-        ) => false,
         // It may have written for the first time.
         (Activity::Transaction { started, id: None }, Activity::Transaction { started: now, .. }) => {
             now.is_some() && started != now
