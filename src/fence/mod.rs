@@ -54,7 +54,10 @@ impl Answer {
 pub(crate) fn main(arguments: &[String]) -> ExitCode {
     let started = Instant::now();
     let result = arguments::gather(arguments).and_then(|given| match given {
-        Given::Text(text) => Ok(print(&text)),
+        Given::Text(text) => {
+            print(&text);
+            Ok(ExitCode::SUCCESS)
+        }
         Given::Values { values, warnings } => {
             warnings.iter().for_each(|warning| journal::warn(warning));
             act(&values, started)
@@ -246,8 +249,7 @@ impl Report {
     }
 }
 
-fn print(text: &str) -> ExitCode {
+fn print(text: &str) {
     // A reader that went away is no reason to call a proven result a failure.
     let _ = std::io::stdout().write_all(text.as_bytes());
-    ExitCode::SUCCESS
 }

@@ -176,7 +176,7 @@ fn without_logins(line: &str) -> String {
         let end = part
             .find(|c: char| c.is_whitespace() || "/\"'<>".contains(c))
             .unwrap_or(part.len());
-        let host = part[..end].rfind('@').map_or(0, |at| at);
+        let host = part[..end].rfind('@').unwrap_or(0);
         kept.push_str("://");
         if host > 0 {
             kept.push_str(REDACTED);

@@ -1,7 +1,6 @@
 //! The HTTP server: one thread, one request per connection, and a bound on everything that a client can hold.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +35,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
 pub(super) trait Respond: Fn(&Request<'_>) -> Reply + Send + Sync + 'static {}
 impl<F: Fn(&Request<'_>) -> Reply + Send + Sync + 'static> Respond for F {}
 
-pub(super) fn listen(address: SocketAddr, respond: impl Respond) -> Result<Infallible> {
+pub(super) fn listen(address: SocketAddr, respond: impl Respond) -> Result<!> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Error::os("starting the HTTP server", error))?;
     runtime.block_on(async {
@@ -52,7 +51,7 @@ pub(super) fn listen(address: SocketAddr, respond: impl Respond) -> Result<Infal
             listener.local_addr().map_err(failed)?
         ));
         systemd::notify("READY=1");
-        Ok(accept(&listener, Arc::new(respond)).await)
+        accept(&listener, Arc::new(respond)).await
     })
 }
 
@@ -72,7 +71,7 @@ fn most_connections() -> usize {
     CONNECTIONS.min(usize::try_from(descriptors / 2).unwrap_or(usize::MAX))
 }
 
-async fn accept(listener: &TcpListener, respond: Arc<impl Respond>) -> Infallible {
+async fn accept(listener: &TcpListener, respond: Arc<impl Respond>) -> ! {
     let mut connections = VecDeque::<JoinHandle<()>>::new();
     let most = most_connections();
     loop {
@@ -93,7 +92,7 @@ async fn accept(listener: &TcpListener, respond: Arc<impl Respond>) -> Infallibl
 }
 
 async fn serve(stream: TcpStream, respond: Arc<impl Respond>) {
-    let service = service_fn(|request| std::future::ready(Ok::<_, Infallible>(response(&request, &*respond))));
+    let service = service_fn(|request| std::future::ready(Ok::<_, !>(response(&request, &*respond))));
     let mut server = http1::Builder::new();
     server.keep_alive(false).half_close(true).max_buf_size(REQUEST_BYTES);
     // hyper answers a malformed request itself, and a client that went away needs no answer.

@@ -2,13 +2,7 @@
 //!
 //! Each test has its own namespaces and drives the built program. Needs root, iproute2 and util-linux.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::disallowed_methods,
-    clippy::print_stdout,
-    reason = "a test may panic, start programs, wait, and print what it measured"
-)]
+#![expect(clippy::disallowed_methods, reason = "a test may start programs and wait")]
 
 mod announcing;
 mod aws;

@@ -36,8 +36,9 @@ pub(crate) fn leaving_tables(statement: &str) -> Vec<TableName> {
         is_continued = pieces.next() == Some("");
     }
     // Each rename has two schemas and two tables.
-    let renames = names.chunks_exact(4).filter(|rename| rename[3].starts_with(LEAVING));
-    renames.map(|rename| name_in(&rename[0], &rename[1])).collect()
+    let (renames, _) = names.as_chunks::<4>();
+    let leaving = renames.iter().filter(|[.., new_table]| new_table.starts_with(LEAVING));
+    leaving.map(|[schema, table, ..]| name_in(schema, table)).collect()
 }
 
 impl Trace {

@@ -71,7 +71,7 @@ fn work(endpoint: &Endpoint, number: u32, stop: &AtomicBool, served: &AtomicU32)
         match request(endpoint, pool.take(), FIRST_IDENTITY + number) {
             Ok(connection) => {
                 served.fetch_add(1, Ordering::SeqCst);
-                pool = Some(connection).filter(|_| number >= PER_REQUEST);
+                pool = (number >= PER_REQUEST).then_some(connection);
             }
             Err(error) => experience.errors.push(error.to_string()),
         }

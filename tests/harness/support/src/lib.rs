@@ -50,9 +50,9 @@ pub struct Call {
     uid: Option<u32>,
 }
 
-/// Cargo's directory for this profile. The running test is in its `deps`.
+/// Cargo's directory for this profile. The running test is in its `build/PACKAGE/HASH/out`.
 fn build_directory() -> PathBuf {
-    std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
+    std::env::current_exe().unwrap().ancestors().nth(5).unwrap().to_owned()
 }
 
 /// The baton binary that was built together with the running test, or the one that `tests/suites/release/arm64` names.
