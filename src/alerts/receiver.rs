@@ -54,7 +54,7 @@ impl Receiver {
     /// The same on every node, and safe to publish.
     pub(crate) fn id(&self) -> String {
         let digest = Sha256::digest(serde_json::to_vec(self).unwrap_or_default());
-        format!("{digest:.12x}")
+        hex::encode(&digest[..6])
     }
 
     pub(super) fn check(&self) -> Result<()> {

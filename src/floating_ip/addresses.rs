@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use netlink_packet_core::{NLM_F_CREATE, NLM_F_EXCL};
 use netlink_packet_route::address::{
-    AddressAttribute, AddressFlags, AddressHeaderFlags, AddressMessage, AddressProtocol, AddressScope, CacheInfo,
+    AddressAttribute, AddressCacheInfo, AddressFlags, AddressHeaderFlags, AddressMessage, AddressProtocol, AddressScope,
 };
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 
@@ -85,7 +85,7 @@ fn entry(message: RouteNetlinkMessage) -> Option<Entry> {
 }
 
 fn dad(flags: AddressFlags) -> Dad {
-    if flags.contains(AddressFlags::Dadfailed) {
+    if flags.contains(AddressFlags::DadFailed) {
         Dad::Failed
     } else if !flags.contains(AddressFlags::Tentative) {
         Dad::Passed
@@ -136,10 +136,10 @@ fn described(new: &New<'_>) -> AddressMessage {
         AddressScope::Universe
     };
     let mut flags = AddressFlags::empty();
-    flags.set(AddressFlags::Noprefixroute, new.noprefixroute);
+    flags.set(AddressFlags::NoPrefixRoute, new.noprefixroute);
     if new.ip.is_ipv6() {
         flags.insert(if new.nodad {
-            AddressFlags::Nodad
+            AddressFlags::NoDad
         } else {
             AddressFlags::Optimistic
         });
@@ -155,7 +155,7 @@ fn described(new: &New<'_>) -> AddressMessage {
         .attributes
         .extend(new.label.clone().map(AddressAttribute::Label));
     message.attributes.extend(new.preferred.map(|seconds| {
-        let mut lifetime = CacheInfo::default();
+        let mut lifetime = AddressCacheInfo::default();
         lifetime.ifa_valid = FOREVER;
         lifetime.ifa_preferred = seconds;
         AddressAttribute::CacheInfo(lifetime)
@@ -232,7 +232,7 @@ mod tests {
         assert_eq!(dad(AddressFlags::Permanent), Dad::Passed);
         assert_eq!(dad(tentative), Dad::Tentative);
         assert_eq!(dad(tentative | AddressFlags::Optimistic), Dad::Optimistic);
-        assert_eq!(dad(tentative | AddressFlags::Dadfailed), Dad::Failed);
+        assert_eq!(dad(tentative | AddressFlags::DadFailed), Dad::Failed);
     }
 
     #[test]

@@ -4,8 +4,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use netlink_packet_core::DefaultNla;
-use netlink_packet_route::link::{LinkAttribute, LinkExtentMask, LinkFlags, LinkLayerType, LinkMessage, State};
+use netlink_packet_route::link::{LinkAttribute, LinkExtMask, LinkFlags, LinkLayerType, LinkMessage, State};
 use netlink_packet_route::neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourMessage, NeighbourState};
 use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteFlags, RouteHeader, RouteMessage, RouteType};
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
@@ -15,8 +14,7 @@ use super::state::{Link, Neighbour, Route};
 use crate::error::Result;
 use crate::sys::netlink::{Netlink, unless};
 
-/// Attribute of an alternative interface name (Linux 5.5), which may be longer than the primary one.
-const IFLA_ALT_IFNAME: u16 = 53;
+/// An alternative interface name (Linux 5.5) may be longer.
 const IFNAME_MAX: usize = 15;
 
 /// The link with this index; none when it is gone.
@@ -32,17 +30,13 @@ pub(crate) fn link_named(netlink: &mut Netlink, name: &str) -> Result<Option<Lin
     message.attributes.push(if name.len() <= IFNAME_MAX {
         LinkAttribute::IfName(name.to_owned())
     } else {
-        let mut text = name.as_bytes().to_vec();
-        text.push(0);
-        LinkAttribute::Other(DefaultNla::new(IFLA_ALT_IFNAME, text))
+        LinkAttribute::AltIfName(name.to_owned())
     });
     get_link(netlink, message)
 }
 
 fn get_link(netlink: &mut Netlink, mut message: LinkMessage) -> Result<Option<Link>> {
-    message
-        .attributes
-        .push(LinkAttribute::ExtMask(vec![LinkExtentMask::SkipStats]));
+    message.attributes.push(LinkAttribute::ExtMask(LinkExtMask::SkipStats));
     let result = netlink.request("look up an interface", RouteNetlinkMessage::GetLink(message), 0);
     let answers = unless(result, &[libc::ENODEV])?;
     Ok(answers.into_iter().find_map(|answer| {
@@ -66,7 +60,7 @@ fn parse_link(message: &LinkMessage) -> Link {
             _ => {}
         }
     }
-    let has_neighbours = message.header.link_layer_type == LinkLayerType::Ether && !flags.contains(LinkFlags::Noarp);
+    let has_neighbours = message.header.link_layer_type == LinkLayerType::Ether && !flags.contains(LinkFlags::NoArp);
     Link {
         index: message.header.index,
         name,
@@ -82,9 +76,7 @@ fn parse_link(message: &LinkMessage) -> Link {
 /// The hardware addresses of all links of this node.
 pub(crate) fn own_hardware(netlink: &mut Netlink) -> Result<Vec<[u8; 6]>> {
     let mut message = LinkMessage::default();
-    message
-        .attributes
-        .push(LinkAttribute::ExtMask(vec![LinkExtentMask::SkipStats]));
+    message.attributes.push(LinkAttribute::ExtMask(LinkExtMask::SkipStats));
     let answers = netlink.dump("list interfaces", &RouteNetlinkMessage::GetLink(message))?;
     Ok(answers
         .into_iter()

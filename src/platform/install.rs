@@ -4,6 +4,7 @@ use std::fs::File;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
+use digest_io::IoWrapper;
 use sha2::{Digest, Sha256};
 
 use super::distribution::Distribution;
@@ -119,7 +120,7 @@ pub(crate) fn open(path: &str) -> Result<File> {
 }
 
 fn digest(path: &str) -> Result<String> {
-    let mut hash = Sha256::new();
+    let mut hash = IoWrapper(Sha256::new());
     std::io::copy(&mut open(path)?, &mut hash).map_err(|error| Error::file("cannot read", path, error))?;
-    Ok(format!("{:x}", hash.finalize()))
+    Ok(hex::encode(hash.0.finalize()))
 }

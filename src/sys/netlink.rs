@@ -7,8 +7,8 @@ use std::marker::PhantomData;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use netlink_packet_core::{
-    NLM_F_ACK, NLM_F_ACK_TLVS, NLM_F_CAPPED, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_REQUEST, NetlinkDeserializable,
-    NetlinkHeader, NetlinkMessage, NetlinkPayload, NetlinkSerializable, NlasIterator,
+    Emitable, NLM_F_ACK, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_REQUEST, NetlinkDeserializable, NetlinkHeader,
+    NetlinkMessage, NetlinkMessagePayload, NetlinkPayload,
 };
 use netlink_packet_route::RouteNetlinkMessage;
 use nix::errno::Errno;
@@ -39,18 +39,15 @@ nix::setsockopt_impl!(
     sockopt::SetBool
 );
 
-/// Attribute of an error answer that holds its text.
-const NLMSGERR_ATTR_MSG: u16 = 1;
-const NLMSG_HEADER_LEN: usize = 16;
 /// The kernel answers within a system call; this only bounds a wait that should not exist.
 const ANSWER_SECONDS: i64 = 5;
 /// How often a dump is repeated when a change interrupts it.
 const DUMP_ATTEMPTS: usize = 10;
 
 /// A message that can be sent and received.
-pub(crate) trait Message: NetlinkSerializable + NetlinkDeserializable + Clone {}
+pub(crate) trait Message: NetlinkMessagePayload + NetlinkDeserializable + Clone {}
 
-impl<M: NetlinkSerializable + NetlinkDeserializable + Clone> Message for M {}
+impl<M: NetlinkMessagePayload + NetlinkDeserializable + Clone> Message for M {}
 
 /// A socket for one family of messages: by default links, addresses and routes.
 pub(crate) struct Netlink<M = RouteNetlinkMessage> {
@@ -65,6 +62,19 @@ enum End {
     Complete,
     Interrupted,
     Refused { errno: i32, text: Option<String> },
+}
+
+impl End {
+    /// The kernel reports an error as its negative number.
+    fn of(code: i32, text: Option<&str>) -> End {
+        if code >= 0 {
+            return End::Complete;
+        }
+        End::Refused {
+            errno: -code,
+            text: text.map(str::to_owned),
+        }
+    }
 }
 
 impl Netlink {
@@ -123,10 +133,10 @@ impl<M: Message> Netlink<M> {
         let mut header = NetlinkHeader::default();
         header.sequence_number = self.sequence;
         header.flags = NLM_F_REQUEST | flags;
-        let mut packet = NetlinkMessage::new(header, NetlinkPayload::InnerMessage(message));
-        packet.finalize();
-        let mut bytes = vec![0; packet.buffer_len()];
-        packet.serialize(&mut bytes);
+        let mut bytes = Vec::new();
+        NetlinkMessage::new(header, NetlinkPayload::InnerMessage(message))
+            .emit(&mut bytes)
+            .map_err(|error| Error::State(format!("cannot encode the request to {doing}: {error}")))?;
         socket::send(self.socket.as_raw_fd(), &bytes, MsgFlags::empty())
             .map(|_| ())
             .map_err(|errno| Error::os(format!("asking the kernel to {doing}"), errno))
@@ -148,7 +158,7 @@ impl<M: Message> Netlink<M> {
                     NetlinkMessage::<M>::deserialize(rest).map_err(|error| garbled(doing, &error.to_string()))?;
                 let step = (packet.header.length as usize)
                     .next_multiple_of(4)
-                    .max(NLMSG_HEADER_LEN);
+                    .max(NetlinkHeader::LEN);
                 rest = rest.get(step..).unwrap_or_default();
                 if packet.header.sequence_number != self.sequence {
                     continue;
@@ -170,45 +180,10 @@ fn take<M>(packet: NetlinkMessage<M>, answers: &mut Vec<M>) -> Option<End> {
             answers.push(message);
             None
         }
-        NetlinkPayload::Done(done) if done.code < 0 => Some(End::Refused {
-            errno: -done.code,
-            text: error_text(&done.extended_ack),
-        }),
-        NetlinkPayload::Done(_) => Some(End::Complete),
-        NetlinkPayload::Error(error) => match error.code {
-            None => Some(End::Complete),
-            Some(code) => Some(End::Refused {
-                errno: -code.get(),
-                text: extended_text(packet.header.flags, &error.header),
-            }),
-        },
+        NetlinkPayload::Done(done) => Some(End::of(done.code.unwrap_or(0), done.extended_ack_message())),
+        NetlinkPayload::Error(error) => Some(End::of(error.code, error.extended_ack_message())),
         _ => None,
     }
-}
-
-/// The kernel's error text, which follows a copy of the request.
-fn extended_text(flags: u16, payload: &[u8]) -> Option<String> {
-    if flags & NLM_F_ACK_TLVS == 0 {
-        return None;
-    }
-    let echoed = if flags & NLM_F_CAPPED != 0 {
-        NLMSG_HEADER_LEN
-    } else {
-        let length = u32::from_ne_bytes(payload.get(..4)?.try_into().ok()?);
-        (length as usize).next_multiple_of(4)
-    };
-    error_text(payload.get(echoed..)?)
-}
-
-fn error_text(attributes: &[u8]) -> Option<String> {
-    NlasIterator::new(attributes)
-        .map_while(std::result::Result::ok)
-        .find(|attribute| attribute.kind() == NLMSGERR_ATTR_MSG)
-        .map(|attribute| {
-            String::from_utf8_lossy(attribute.value())
-                .trim_end_matches('\0')
-                .to_owned()
-        })
 }
 
 /// Turns a refusal with one of these error numbers into an empty answer.
@@ -243,22 +218,18 @@ fn garbled(doing: &str, what: &str) -> Error {
 
 #[cfg(test)]
 mod tests {
+    use netlink_packet_route::link::{LinkFlags, LinkMessage};
+
     use super::*;
 
     #[test]
-    fn the_kernels_sentence_is_found_behind_the_echoed_request() {
-        let mut payload = vec![0; 20];
-        payload[..4].copy_from_slice(&20u32.to_ne_bytes());
-        payload.extend_from_slice(&[12, 0, 1, 0]);
-        payload.extend_from_slice(b"in use\0\0");
-        assert_eq!(extended_text(NLM_F_ACK_TLVS, &payload).as_deref(), Some("in use"));
-        assert_eq!(extended_text(0, &payload), None);
-        assert_eq!(extended_text(NLM_F_ACK_TLVS, &payload[..10]), None);
-        payload.drain(16..20);
-        assert_eq!(
-            extended_text(NLM_F_ACK_TLVS | NLM_F_CAPPED, &payload).as_deref(),
-            Some("in use")
-        );
+    fn a_refusal_has_the_text_of_the_kernel() {
+        let mut message = LinkMessage::default();
+        message.header.flags = LinkFlags::Up;
+        let request = RouteNetlinkMessage::GetLink(message);
+        let error = Netlink::open().unwrap().request("look up an interface", request, 0);
+        let text = error.unwrap_err().to_string();
+        assert!(text.contains("Invalid values in header for get link request"), "{text}");
     }
 
     #[test]

@@ -12,5 +12,5 @@ pub(crate) fn bytes<const LENGTH: usize>() -> std::io::Result<[u8; LENGTH]> {
 /// `LENGTH` random bytes in hexadecimal.
 pub(crate) fn hex<const LENGTH: usize>() -> crate::error::Result<String> {
     let bytes: [u8; LENGTH] = bytes().map_err(|error| crate::error::Error::os("reading random numbers", error))?;
-    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(hex::encode(bytes))
 }

@@ -4,10 +4,9 @@
 //! that does not answer.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::net::IpAddr;
 
-use netlink_packet_core::{NetlinkDeserializable, NetlinkHeader, NetlinkSerializable};
+use netlink_packet_core::DefaultMessage;
 use nix::sys::socket::SockProtocol;
 use serde::{Deserialize, Serialize};
 
@@ -37,38 +36,6 @@ const ID_PEER: usize = 20;
 const BYTECODE: u16 = 1;
 const COMPARE_SOURCE: u8 = 7;
 const COMPARE_PEER: u8 = 8;
-
-/// A message to or from the kernel, as bytes.
-#[derive(Clone)]
-struct Diag {
-    kind: u16,
-    bytes: Vec<u8>,
-}
-
-impl NetlinkSerializable for Diag {
-    fn message_type(&self) -> u16 {
-        self.kind
-    }
-
-    fn buffer_len(&self) -> usize {
-        self.bytes.len()
-    }
-
-    fn serialize(&self, buffer: &mut [u8]) {
-        buffer.copy_from_slice(&self.bytes);
-    }
-}
-
-impl NetlinkDeserializable for Diag {
-    type Error = Infallible;
-
-    fn deserialize(header: &NetlinkHeader, payload: &[u8]) -> std::result::Result<Diag, Infallible> {
-        Ok(Diag {
-            kind: header.message_type,
-            bytes: payload.to_vec(),
-        })
-    }
-}
 
 /// One socket of an answer: `struct inet_diag_msg`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -122,7 +89,7 @@ pub(crate) fn destroy_clients(clients: &BTreeSet<Client>) -> Result<usize> {
     destroy_each(&mut netlink, "reset a connection", &found)
 }
 
-fn open_sockets(netlink: &mut Netlink<Diag>) -> Result<Vec<Socket>> {
+fn open_sockets(netlink: &mut Netlink<DefaultMessage>) -> Result<Vec<Socket>> {
     let mut found = Vec::new();
     for family in FAMILIES {
         found.extend(list(netlink, request(family, OPEN, &[0; ID_LEN]))?);
@@ -143,7 +110,7 @@ pub(crate) fn destroy(ip: IpAddr) -> Result<usize> {
     destroy_each(&mut netlink, &format!("reset the connections to {ip}"), &found)
 }
 
-fn destroy_each(netlink: &mut Netlink<Diag>, doing: &str, sockets: &[Socket]) -> Result<usize> {
+fn destroy_each(netlink: &mut Netlink<DefaultMessage>, doing: &str, sockets: &[Socket]) -> Result<usize> {
     let mut count = 0;
     let mut failed = None;
     for socket in sockets {
@@ -168,7 +135,7 @@ fn destroy_each(netlink: &mut Netlink<Diag>, doing: &str, sockets: &[Socket]) ->
 pub(crate) struct Attempts {
     process: Process,
     port: u16,
-    netlink: Netlink<Diag>,
+    netlink: Netlink<DefaultMessage>,
     /// The attempts that the last call found.
     known: Vec<Socket>,
 }
@@ -208,23 +175,20 @@ impl Attempts {
     }
 }
 
-fn open() -> Result<Netlink<Diag>> {
+fn open() -> Result<Netlink<DefaultMessage>> {
     Netlink::over(SockProtocol::NetlinkSockDiag)
 }
 
-fn list(netlink: &mut Netlink<Diag>, request: Vec<u8>) -> Result<Vec<Socket>> {
-    let request = Diag {
-        kind: SOCK_DIAG_BY_FAMILY,
-        bytes: request,
-    };
+fn list(netlink: &mut Netlink<DefaultMessage>, request: Vec<u8>) -> Result<Vec<Socket>> {
+    let request = DefaultMessage::new(SOCK_DIAG_BY_FAMILY, request);
     let answers = netlink.dump("list connections", &request)?;
     Ok(answers
         .iter()
-        .filter_map(|answer| Socket::parse(&answer.bytes))
+        .filter_map(|answer| Socket::parse(answer.payload()))
         .collect())
 }
 
-fn sockets_of(netlink: &mut Netlink<Diag>, ip: IpAddr) -> Result<Vec<Socket>> {
+fn sockets_of(netlink: &mut Netlink<DefaultMessage>, ip: IpAddr) -> Result<Vec<Socket>> {
     let mut found = Vec::new();
     for family in families(ip) {
         for compare in [COMPARE_SOURCE, COMPARE_PEER] {
@@ -318,11 +282,8 @@ fn with_address(family: u8, compare: u8, ip: IpAddr) -> Vec<u8> {
     bytes
 }
 
-fn destruction(socket: &Socket) -> Diag {
-    Diag {
-        kind: SOCK_DESTROY,
-        bytes: request(socket.family, u32::MAX, &socket.id),
-    }
+fn destruction(socket: &Socket) -> DefaultMessage {
+    DefaultMessage::new(SOCK_DESTROY, request(socket.family, u32::MAX, &socket.id))
 }
 
 #[cfg(test)]

@@ -75,7 +75,7 @@ impl Trust {
     /// [`Error::NotInstalled`] without a CA bundle, [`Error::File`] and [`Error::State`] for a file that is not
     /// usable. Not [`Error::Parameter`], which stops a resource on all nodes: the file of another node may be right.
     pub(crate) fn config(&self) -> Result<Arc<ClientConfig>> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = provider();
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|error| Error::State(format!("cannot set up TLS: {error}")))?;
@@ -123,6 +123,14 @@ impl Trust {
     }
 }
 
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but is much smaller than aws-lc-rs"
+)]
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
+
 /// A server configuration with a newly generated certificate, for one connection, and that certificate's fingerprint.
 pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
     let failed = |error: String| Error::State(format!("cannot generate a certificate: {error}"));
@@ -130,7 +138,7 @@ pub(crate) fn one_time_server() -> Result<(Arc<ServerConfig>, Fingerprint)> {
     let certificate = made.cert.der().clone();
     let fingerprint = Fingerprint::of(&certificate);
     let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
-    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .and_then(|builder| builder.with_no_client_auth().with_single_cert(vec![certificate], key))
         .map_err(|error| failed(error.to_string()))?;

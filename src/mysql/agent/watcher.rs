@@ -92,7 +92,7 @@ fn settings_label(config: &Config) -> String {
     let ip = config.connectivity_check.map(|ip| ip.to_string()).unwrap_or_default();
     let ack = config.max_ack_latency.unwrap_or_default().as_millis();
     let login = Sha256::digest(format!("{:?} {}", config.admin, config.socket.display()));
-    format!("--probes={ip},{ack},{:.16}", format!("{login:x}"))
+    format!("--probes={ip},{ack},{}", hex::encode(&login[..8]))
 }
 
 /// The exits of the server and of Pacemaker.

@@ -114,7 +114,7 @@ pub(crate) fn exists_in_workspace(preferred: &Path, name: &str) -> bool {
 
 /// The directory for the socket of the server that works in `directory`.
 pub(super) fn runtime_of(directory: &Path) -> PathBuf {
-    let hash = format!("{:x}", Sha256::digest(directory.as_os_str().as_encoded_bytes()));
+    let hash = hex::encode(Sha256::digest(directory.as_os_str().as_encoded_bytes()));
     format!("/run/baton-scratch-{hash:.8}").into()
 }
 

@@ -23,7 +23,7 @@ mod version;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use nix::sys::resource::{Resource as Limit, getrlimit, setrlimit};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;

@@ -180,7 +180,7 @@ fn header(path: &Path) -> Result<String> {
     files::open_regular(path)
         .and_then(|file| file.take(HEADER_BYTES).read_to_end(&mut bytes))
         .map_err(|error| Error::file("cannot read", path, error))?;
-    Ok(format!("{:.32x}", Sha256::digest(&bytes)))
+    Ok(hex::encode(&Sha256::digest(&bytes)[..16]))
 }
 
 fn last_binlog(base: &Path) -> Option<FileState> {

@@ -19,7 +19,7 @@ fn fixture(name: &str) -> PathBuf {
 
 /// A server with the fixtures' certificate, which answers every connection; returns its port.
 fn serve(demands_identity: bool) -> u16 {
-    let provider = Arc::new(ring::default_provider());
+    let provider = provider();
     let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
         .unwrap();

@@ -29,7 +29,7 @@ pub(crate) fn engine() -> u16 {
 
 /// A server with the certificate of tests/fixtures/tls; with `clients`, for those who have one of that authority.
 pub(crate) fn config(clients: bool) -> Arc<ServerConfig> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = support::tls_provider();
     let mut authorities = RootCertStore::empty();
     let ca = CertificateDer::pem_file_iter(certificate("ca.pem")).unwrap();
     authorities.add_parsable_certificates(ca.map(Result::unwrap));

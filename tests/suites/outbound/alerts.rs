@@ -144,9 +144,7 @@ fn a_refused_alert_holds_back_no_later_one() {
         ),
         r#"{"program":{"path":"/etc/baton/page","arguments":[]}}"#.to_owned(),
     ];
-    let ids = receivers
-        .each_ref()
-        .map(|text| format!("{:.12x}", Sha256::digest(text)));
+    let ids = receivers.each_ref().map(|text| hex::encode(&Sha256::digest(text)[..6]));
     let proxy = std::fs::read_to_string(PROXY_FILE).unwrap();
     configure(
         &receivers.map(|text| serde_json::from_str(&text).unwrap()),

@@ -88,7 +88,10 @@ fn trusted_certificate() -> Arc<ServerConfig> {
     let made = rcgen::generate_simple_self_signed([INSIDE, OUTSIDE].map(str::to_owned)).unwrap();
     write("/etc/ssl/certs/ca-certificates.crt", &made.cert.pem(), 0o644);
     let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
-    let config = ServerConfig::builder().with_no_client_auth();
+    let config = ServerConfig::builder_with_provider(support::tls_provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
     Arc::new(config.with_single_cert(vec![made.cert.der().clone()], key).unwrap())
 }
 

@@ -25,9 +25,11 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use nix::fcntl::{Flock, FlockArg};
+use rustls::crypto::CryptoProvider;
 use tempfile::TempDir;
 
 pub use process::{Ended, SHUTDOWN_TIMED_OUT, run};
@@ -276,6 +278,11 @@ pub fn find(name: &str) -> Option<PathBuf> {
 pub fn program(name: &str, package: &str) -> PathBuf {
     find(name)
         .unwrap_or_else(|| panic!("{name} is missing: tests/tools/install installs it (Debian package {package})"))
+}
+
+#[expect(deprecated, reason = "the same provider as in baton")]
+pub fn tls_provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// These tests change owners and start servers under other accounts.

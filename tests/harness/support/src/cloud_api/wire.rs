@@ -60,7 +60,7 @@ pub(super) fn certificate() -> Arc<ServerConfig> {
         .unwrap()
         .map(Result::unwrap);
     let key = PrivateKeyDer::from_pem_file(fixture("server.key")).unwrap();
-    let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(crate::tls_provider())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()
