@@ -41,7 +41,10 @@ impl Post<'_> {
             .map(|(name, value)| format!("{name}:{value}"))
             .collect::<Vec<_>>()
             .join("\n");
-        let canonical = format!("POST\n{path}\n\n{lines}\n\n{names}\n{}", hex::encode(Sha256::digest(self.form)));
+        let canonical = format!(
+            "POST\n{path}\n\n{lines}\n\n{names}\n{}",
+            hex::encode(Sha256::digest(self.form))
+        );
         let scope = format!("{day}/{region}/ec2/aws4_request");
         let mut key = format!("AWS4{}", credentials.secret_access_key).into_bytes();
         for part in scope.split('/') {
@@ -49,13 +52,19 @@ impl Post<'_> {
         }
         let signature = mac(
             &key,
-            &format!("{ALGORITHM}\n{stamp}\n{scope}\n{}", hex::encode(Sha256::digest(canonical))),
+            &format!(
+                "{ALGORITHM}\n{stamp}\n{scope}\n{}",
+                hex::encode(Sha256::digest(canonical))
+            ),
         )?;
         let id = &credentials.access_key_id;
         headers.retain(|(name, _)| *name != "host");
         headers.push((
             "authorization",
-            format!("{ALGORITHM} Credential={id}/{scope}, SignedHeaders={names}, Signature={}", hex::encode(signature)),
+            format!(
+                "{ALGORITHM} Credential={id}/{scope}, SignedHeaders={names}, Signature={}",
+                hex::encode(signature)
+            ),
         ));
         Ok(headers)
     }
