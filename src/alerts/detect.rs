@@ -12,7 +12,7 @@ use crate::health::snapshot::Snapshot;
 use crate::sys::clock;
 
 /// Standby and maintenance mode are intentional, so they raise an alert only after this long, in case they were forgotten.
-const MAINTENANCE_DELAY: Duration = Duration::from_secs(3600);
+const MAINTENANCE_DELAY: Duration = Duration::from_hours(1);
 /// The most that one snapshot adds to or subtracts from a problem's duration, after a gap in the observations.
 const LONGEST_STEP: Duration = Duration::from_secs(15);
 /// Longer texts are cut.

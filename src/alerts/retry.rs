@@ -152,7 +152,7 @@ mod tests {
 
         fn is_due_before_the_pause_ends(&self) -> bool {
             let retry = Retry {
-                next: Deadline::after(Duration::from_secs(3600)),
+                next: Deadline::after(Duration::from_hours(1)),
                 ..self.retry.clone().unwrap()
             };
             retry.is_due(&Vec::from_iter(&self.pending))

@@ -81,7 +81,7 @@ pub(crate) struct Access<'a> {
 /// No account has so many of anything; a list that never ends does not hold us.
 const MOST_PAGES: u32 = 100;
 /// Clouds count requests by the hour; more than that is nonsense.
-const LONGEST_WAIT: Duration = Duration::from_secs(3600);
+const LONGEST_WAIT: Duration = Duration::from_hours(1);
 
 pub(super) struct Client {
     conventions: &'static Conventions,

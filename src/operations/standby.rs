@@ -24,7 +24,7 @@ use crate::output::{self};
 const STOP_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) const START: Duration = Duration::from_secs(300);
 /// How long a peer may take to catch up.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3600);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(1);
 
 pub(crate) fn pause(context: &mut ClusterContext, node: &str, consent: Consent) -> Result<Health> {
     context.require(node)?;

@@ -24,7 +24,7 @@ use crate::sys::{clock, random};
 /// The time to run `baton join` on all nodes.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(1800);
 /// A rebuild may take days. TCP keepalive detects a dead peer.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
+const IDLE_TIMEOUT: Duration = Duration::from_hours(7 * 24);
 /// The most that is read from an unauthenticated peer.
 const MAX_GREETING_BYTES: u64 = 512;
 

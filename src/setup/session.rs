@@ -25,7 +25,7 @@ use crate::sys::parallel::at_once;
 /// Listing many tables takes minutes.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(600);
 /// Long enough for package downloads, and for a server's shutdown.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(3600);
+const CHANGE_TIMEOUT: Duration = Duration::from_hours(1);
 /// The nodes do not start probing at the same moment, so a failed short probe is repeated for longer.
 const PROBE_DURATIONS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(10)];
 

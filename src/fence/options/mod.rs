@@ -266,7 +266,7 @@ impl Options {
 }
 
 /// Nothing waits longer, whatever is configured.
-pub(crate) const LONGEST: Duration = Duration::from_secs(3600);
+pub(crate) const LONGEST: Duration = Duration::from_hours(1);
 /// What a device gets for an exchange when it is told "without limit".
 const EXCHANGE: Duration = Duration::from_secs(5);
 

@@ -26,9 +26,9 @@ use crate::sys::files;
 const MAX_CLAIMS: usize = 32;
 /// How many of the tables that wait for a check are reported.
 const MAX_REPORTED: usize = 5;
-const CHECK_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+const CHECK_TIMEOUT: Duration = Duration::from_hours(24);
 /// Between two runs of `CHECK TABLE` for one table, however often the log names it.
-const CHECK_INTERVAL: Duration = Duration::from_secs(3600);
+const CHECK_INTERVAL: Duration = Duration::from_hours(1);
 /// Between two attempts to open a damaged table, each of which adds to the error log.
 const REOPEN_INTERVAL: Duration = Duration::from_secs(60);
 

@@ -46,9 +46,7 @@ pub(crate) struct PasswordFile {
 
 impl PasswordFile {
     pub(crate) fn pending(&self) -> PathBuf {
-        let mut path = self.path.clone().into_os_string();
-        path.push(".new");
-        path.into()
+        self.path.with_added_extension("new")
     }
 }
 

@@ -16,7 +16,7 @@ use crate::sys::files;
 
 /// The next transition waits for every running action, also of other resources, and no monitor runs here meanwhile that could renew a
 /// shorter hold. This limit matters only if the agent is never called again.
-const HOLD_EXPIRY: Duration = Duration::from_secs(30 * 60);
+const HOLD_EXPIRY: Duration = Duration::from_mins(30);
 
 /// Begins or ends the hold. Without a failed promotion, this only looks for one file.
 pub(crate) fn after_action(action: Action, context: &Context, port: u16, result: &Result<Outcome>) -> Result<()> {

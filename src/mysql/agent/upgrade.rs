@@ -27,7 +27,7 @@ const PROGRAM: &str = "mariadb-upgrade";
 /// Where that program notes the version of the tables. The second name is that of MariaDB before 11.
 pub(in crate::mysql) const NOTES: [&str; 2] = ["mariadb_upgrade_info", "mysql_upgrade_info"];
 const MAX_NOTE_BYTES: u64 = 256;
-const UPGRADE_TIMEOUT: Duration = Duration::from_secs(3600);
+const UPGRADE_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// Begins the upgrade if the system tables are not those of this version.
 pub(crate) fn launch(config: &Config, version: &str, deadline: Deadline) -> Result<()> {

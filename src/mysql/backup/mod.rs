@@ -35,7 +35,7 @@ use crate::error::Result;
 use crate::sys::pacer::Pacer;
 
 /// The longest backup or restore.
-const COPY_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
+const COPY_TIMEOUT: Duration = Duration::from_hours(7 * 24);
 
 pub(crate) fn shipping_pacer(resource: &Resource) -> Result<Pacer> {
     let (_, config) = config::of(resource, "", COPY_TIMEOUT)?;

@@ -212,9 +212,7 @@ fn decompress(backup: &Path, entry: &Entry, pacer: &Pacer, mut write: impl FnMut
 }
 
 fn compressed(backup: &Path, relative: &Path) -> PathBuf {
-    let mut path = backup.join(FILES).join(relative).into_os_string();
-    path.push(".zst");
-    path.into()
+    backup.join(FILES).join(relative).with_added_extension("zst")
 }
 
 fn damaged(path: &Path, how: impl std::fmt::Display) -> Error {

@@ -14,7 +14,7 @@ use crate::mysql::server::dialect::pacing;
 use crate::sys::tree;
 
 /// How long a backup may write nothing but redo log, as it does while it waits for a lock.
-const STALL_LIMIT: Duration = Duration::from_secs(3600);
+const STALL_LIMIT: Duration = Duration::from_hours(1);
 /// How long it may write nothing at all while its lock blocks clients or the applier.
 const BLOCKING_LIMIT: Duration = Duration::from_secs(10);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);

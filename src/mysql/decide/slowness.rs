@@ -13,7 +13,7 @@ const FIRST_PAUSE: Duration = Duration::from_secs(60);
 const DOUBLINGS: u32 = 3;
 pub(crate) const LONGEST_PAUSE: Duration = FIRST_PAUSE.saturating_mul(1 << DOUBLINGS);
 /// After this time, a past reaction no longer affects any decision.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(30 * 60);
+const FORGOTTEN_AFTER: Duration = Duration::from_mins(30);
 
 /// How the nodes' speed affects the fallback to asynchronous replication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -19,7 +19,7 @@ use crate::mysql::server::{connect, datadir};
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
-const ACCEPT_LOSS_TIMEOUT: Duration = Duration::from_secs(3600);
+const ACCEPT_LOSS_TIMEOUT: Duration = Duration::from_hours(1);
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Record {

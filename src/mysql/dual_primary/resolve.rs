@@ -30,7 +30,7 @@ use crate::sys::{clock, files};
 const QUERY_TIMEOUT: Duration = Duration::from_secs(60);
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 /// An applier that stopped long ago has much to execute.
-pub(crate) const CATCH_UP: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const CATCH_UP: Duration = Duration::from_hours(24);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Attempts for the same conflict. One is not enough, because applications may have just changed a row.
 const MAX_TRIES: u32 = 3;

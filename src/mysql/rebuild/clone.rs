@@ -20,7 +20,7 @@ use crate::sys::files::free_space;
 use crate::sys::pacer::Pacer;
 
 /// How long the temporary server may take to initialize or start. For a backup it has a low priority, and the machine may be saturated.
-const START_TIMEOUT: Duration = Duration::from_secs(3600);
+const START_TIMEOUT: Duration = Duration::from_hours(1);
 const TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Initializes the temporary server without durability: nothing that it writes at that stage has to survive a crash.

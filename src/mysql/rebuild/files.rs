@@ -29,7 +29,7 @@ const INTERRUPTED: &str = "interrupted-";
 const LEAVING: &str = "leaving";
 const ARRIVING: &str = "arriving";
 /// Deleting a large file takes long on some file systems.
-const LIMIT: Duration = Duration::from_secs(3600);
+const LIMIT: Duration = Duration::from_hours(1);
 
 /// The names of the steps, as arguments of the child process. Each is idempotent. This one makes room for the copy.
 pub(super) const BEGIN: &str = "begin";

@@ -49,7 +49,7 @@ use crate::sys::files::Lock;
 /// The idle timeout of a transfer.
 const SILENCE: Duration = Duration::from_secs(300);
 /// The longest copy.
-const COPY_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
+const COPY_TIMEOUT: Duration = Duration::from_hours(7 * 24);
 /// The kernel's default maximum of open files.
 const OPEN_FILES: u64 = 1 << 20;
 /// The hidden actions that run parts of a rebuild in separate processes.

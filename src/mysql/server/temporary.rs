@@ -18,9 +18,9 @@ use crate::sys::pacer::Pacer;
 use crate::sys::stream::Running;
 
 /// A statement may read a whole table.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
+const QUERY_TIMEOUT: Duration = Duration::from_hours(7 * 24);
 /// Crash recovery or an upgrade of a large copy.
-const START_TIMEOUT: Duration = Duration::from_secs(3600);
+const START_TIMEOUT: Duration = Duration::from_hours(1);
 /// How long a new server may take to change to its data directory.
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -149,7 +149,7 @@ impl Comparison {
         let checksums = self.servers.ask(|connection| table.checksum(connection, chunk))?;
         let rows = checksums.iter().map(|checksum| checksum.rows).max().unwrap_or_default();
         self.rows += rows;
-        if checksums.windows(2).all(|pair| pair[0] == pair[1]) {
+        if checksums.array_windows().all(|[one, next]| one == next) {
             return Ok(Verdict::Equal);
         }
         let agreement = if rows <= MOST_ROWS {
@@ -180,7 +180,7 @@ impl Comparison {
         for _ in 0..ROUNDS {
             self.servers.catch_up()?;
             let now = self.servers.ask(&read)?;
-            if now.windows(2).all(|pair| pair[0] == pair[1]) {
+            if now.array_windows().all(|[one, next]| one == next) {
                 return Ok(Agreement::Equal);
             }
             suspects.retain(|(item, _)| holders(&now, item) == holders(&first, item));

@@ -20,7 +20,7 @@ use crate::sys::clock;
 const DEFAULT_PERIOD_SECONDS: i64 = 24 * 3600;
 /// How long an exchange of tables may take. The restore history records its end, and the binary log its beginning.
 const EXCHANGE_SECONDS: i64 = 600;
-const SEARCH_TIMEOUT: Duration = Duration::from_secs(3600);
+const SEARCH_TIMEOUT: Duration = Duration::from_hours(1);
 
 pub(super) fn run(
     location: &Location<'_>,

@@ -32,7 +32,7 @@ use crate::sys::deadline::Deadline;
 const TARGET_SCORE: i64 = 900_000;
 /// A target with more lag than this catches up before the move, while the primary still accepts writes.
 const MAX_LAG_SECONDS: u64 = 2;
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3600);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(1);
 /// The timeout of a promotion in the examples, and a little more.
 const MOVE_TIMEOUT: Duration = Duration::from_secs(200);
 /// How long the new primary may take to add its promotion to the history.

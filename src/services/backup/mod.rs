@@ -34,11 +34,11 @@ use task::Task;
 const INTERVAL: Duration = Duration::from_secs(2);
 /// The polling interval while an administrator may be waiting for a backup.
 const SHORT_INTERVAL: Duration = Duration::from_millis(700);
-const MIRROR_RETRY: Duration = Duration::from_secs(5 * 60);
+const MIRROR_RETRY: Duration = Duration::from_mins(5);
 /// An attempt may transfer a day of binary logs.
-const BACKFILL_RETRY: Duration = Duration::from_secs(3600);
-const VERIFY_RETRY: Duration = Duration::from_secs(3600);
-const SHIP_INTERVAL: Duration = Duration::from_secs(15 * 60);
+const BACKFILL_RETRY: Duration = Duration::from_hours(1);
+const VERIFY_RETRY: Duration = Duration::from_hours(1);
+const SHIP_INTERVAL: Duration = Duration::from_mins(15);
 /// A report is a command-line argument, whose size is limited.
 const LISTED_BACKUPS: usize = 32;
 

@@ -7,9 +7,9 @@ use crate::mysql::backup::{BackupEntry, BackupReport};
 use crate::operations::backup::assignment::Source;
 
 /// Between two backups that nobody has asked for, and thus between the attempts at one.
-pub(super) const MIN_INTERVAL: Duration = Duration::from_secs(15 * 60);
+pub(super) const MIN_INTERVAL: Duration = Duration::from_mins(15);
 /// How long a routine backup waits for a healthy replica before the primary takes it.
-const WAIT_FOR_REPLICA: Duration = Duration::from_secs(3600);
+const WAIT_FOR_REPLICA: Duration = Duration::from_hours(1);
 /// How long any backup waits for a node that is online, and may just have started.
 const GRACE: Duration = Duration::from_secs(25);
 /// The first verification waits for some transactions to replay.

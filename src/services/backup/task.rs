@@ -25,7 +25,7 @@ use crate::sys::deadline::Deadline;
 const NICENESS: i32 = 10;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// For a verification, and for the shipping command.
-const TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+const TIMEOUT: Duration = Duration::from_hours(24);
 
 #[derive(Default)]
 pub(super) struct Task {

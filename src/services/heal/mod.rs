@@ -77,7 +77,7 @@ struct Backoff {
 
 impl Backoff {
     const MIN: Duration = Duration::from_secs(10);
-    const MAX: Duration = Duration::from_secs(30 * 60);
+    const MAX: Duration = Duration::from_mins(30);
 
     fn first_after(delay: Duration) -> Backoff {
         Backoff {

@@ -25,7 +25,7 @@ use crate::sys::parallel::at_once;
 use crate::sys::signals::SignalGuard;
 
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(60);
-const REBUILD_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
+const REBUILD_TIMEOUT: Duration = Duration::from_hours(7 * 24);
 /// How long a rebuild may be absent from the running work, before and after its copy.
 const REBUILD_PAUSE: Duration = Duration::from_secs(60);
 

@@ -43,7 +43,7 @@ pub(crate) use surplus::Past;
 /// How long a server may take for an answer.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// A replica that stopped long ago has a large backlog. Interrupting the wait loses nothing.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_hours(24);
 /// How long the relay log is searched for the failed transaction.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -27,7 +27,7 @@ use crate::output;
 use crate::sys::deadline::Deadline;
 use crate::sys::usage::Usage;
 
-const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
+const NO_DEADLINE: Duration = Duration::from_hours(365 * 24);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// A younger server may finish its startup, and then shuts down cleanly.
