@@ -32,7 +32,10 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             CleanUp,
             LATE_FALLBACK,
             step!(Primary, "set_up_during_clean_up"),
-            Shell(Primary, any_family("baton backup --json | grep 'taken_on.*{replica}'")),
+            Shell(
+                Primary,
+                any_family("baton backup --json | grep taken_on | grep -v {primary}"),
+            ),
             // Otherwise the schema change might wait behind other commits, and never reach the binary log.
             Pause,
             CRASH_AND_REJOIN[0],
