@@ -8,7 +8,7 @@ use std::time::Duration;
 
 pub(crate) use self::execute::{execute, marker, try_lock};
 pub(crate) use self::journal::Journal;
-use self::plan::Plan;
+use self::plan::{Plan, Warning};
 pub(crate) use self::plan::{Request, Trigger, plan};
 use super::Answer;
 use super::journal::{CommandJournal, Intent, Subject, WorkKind};
@@ -150,7 +150,7 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     context.settle()?;
     request.donor = Some(confirmed.from.clone());
     let plan = match plan(context, &request)? {
-        Answer::Yes(plan) if plan.is_covered_by(&confirmed) => plan,
+        Answer::Yes(plan) if plan.is_covered_by(&confirmed, request.old) => plan,
         Answer::Yes(_) => {
             return refuse("The cluster state has changed in the meantime: check it and rerun the command");
         }
@@ -251,12 +251,14 @@ fn describe(node: &str, plan: &Plan, old: OldData) {
         OldData::KeepUntilNextTime => "The current data is kept in .baton/automatic in the data directory.",
         OldData::Discard => "The current data is DELETED first. Anything that only this node has is LOST.",
     });
-    if let Some(position) = &plan.own {
-        say(&format!("Only {node} has the transactions up to {position}."));
-    } else if !plan.is_known && old == OldData::Discard {
-        say(&format!(
+    match plan.warning(old) {
+        Some(Warning::ErrantTransactions(position)) => {
+            say(&format!("Only {node} has the transactions up to {position}."))
+        }
+        Some(Warning::NotCompared) => say(&format!(
             "{node} could not be compared with the primary: it may have errant transactions."
-        ));
+        )),
+        None => {}
     }
 }
 

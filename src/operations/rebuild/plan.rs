@@ -38,17 +38,35 @@ pub(crate) struct Request {
 pub(crate) struct Plan {
     pub(super) from: String,
     /// The position of this node's errant transactions, if it has any.
-    pub(super) own: Option<Position>,
+    own: Option<Position>,
     /// Whether this node and the primary could be compared to find errant transactions.
-    pub(super) is_known: bool,
+    is_known: bool,
+}
+
+/// What the administrator is told before the confirmation.
+pub(super) enum Warning<'a> {
+    ErrantTransactions(&'a Position),
+    /// The data that is deleted may have errant transactions.
+    NotCompared,
 }
 
 impl Plan {
+    pub(super) fn warning(&self, old: OldData) -> Option<Warning<'_>> {
+        if let Some(position) = &self.own {
+            return Some(Warning::ErrantTransactions(position));
+        }
+        (!self.is_known && old == OldData::Discard).then_some(Warning::NotCompared)
+    }
+
     /// Whether the confirmation of `confirmed` holds for this plan: it has the same source, and no warning that is new.
-    pub(super) fn is_covered_by(&self, confirmed: &Plan) -> bool {
-        let warnings = |plan: &Plan| (plan.own.is_some(), !plan.is_known);
-        let has_no_warning = self.own.is_none() && self.is_known;
-        self.from == confirmed.from && (has_no_warning || warnings(self) == warnings(confirmed))
+    pub(super) fn is_covered_by(&self, confirmed: &Plan, old: OldData) -> bool {
+        let before = confirmed.warning(old);
+        let is_warned = match self.warning(old) {
+            None => true,
+            Some(Warning::ErrantTransactions(_)) => matches!(before, Some(Warning::ErrantTransactions(_))),
+            Some(Warning::NotCompared) => matches!(before, Some(Warning::NotCompared)),
+        };
+        self.from == confirmed.from && is_warned
     }
 }
 
@@ -227,12 +245,19 @@ mod tests {
         let clean = plan("n1", None, true);
         let ahead = plan("n1", Some("0-1-953"), true);
         let unknown = plan("n1", None, false);
+        let covers = |confirmed: &Plan, now: &Plan| {
+            [OldData::Keep, OldData::Discard].map(|old| now.is_covered_by(confirmed, old))
+        };
         for warned in [&ahead, &unknown] {
-            assert!(clean.is_covered_by(warned) && warned.is_covered_by(warned));
-            assert!(!warned.is_covered_by(&clean));
+            assert_eq!(covers(warned, &clean), [true, true]);
+            assert_eq!(covers(warned, warned), [true, true]);
         }
-        assert!(!ahead.is_covered_by(&unknown) && !unknown.is_covered_by(&ahead));
-        assert!(!plan("n3", None, true).is_covered_by(&clean));
+        assert_eq!(covers(&clean, &ahead), [false, false]);
+        assert_eq!(covers(&unknown, &ahead), [false, false]);
+        assert_eq!(covers(&clean, &plan("n3", None, true)), [false, false]);
+        // The server has stopped meanwhile, as it does after an interrupted rebuild has put the node in standby.
+        assert_eq!(covers(&clean, &unknown), [true, false]);
+        assert_eq!(covers(&ahead, &unknown), [true, false]);
     }
 
     #[test]
