@@ -13,6 +13,7 @@ use crate::mysql::config::credentials::{Credentials, Password, Secret};
 use crate::mysql::server::connect;
 use crate::mysql::server::dialect::passwords::Accounts;
 use crate::mysql::server::dialect::variables;
+use crate::mysql::state::Thread;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 
@@ -139,13 +140,20 @@ fn accepts_new(config: &Config, node: &str, file: &PasswordFile) -> Result<bool>
 }
 
 /// The agent does the work. A primary has no source, and gets the current password when it next becomes a replica.
+///
+/// The receiver must have logged in before the next step. MySQL blocks logins while an `ALTER USER` waits for its acknowledgement.
 fn reconnect(config: &Config, resource: &str) -> Result<()> {
     let request = keys::RECONNECT_REQUEST;
     request.save(resource, &())?;
     let waiting_for = "the replica to reconnect (it must not lag, and must run this release of baton)";
     let result = Deadline::after(RECONNECT_TIMEOUT).poll(waiting_for, POLL_INTERVAL, || {
-        let is_primary = !connect::local(config, QUERY_TIMEOUT)?.observe()?.read_only;
-        Ok((is_primary || !request.path(resource).exists()).then_some(()))
+        let is_restarted = !request.path(resource).exists();
+        let server = connect::local(config, QUERY_TIMEOUT)?.observe()?;
+        let is_primary = !server.read_only;
+        let is_logged_in = server
+            .channel
+            .is_some_and(|channel| channel.receiver == Thread::Running);
+        Ok((is_primary || (is_restarted && is_logged_in)).then_some(()))
     });
     files::remove(&request.path(resource)).and(result)
 }
