@@ -34,9 +34,12 @@ pub(crate) const FORGET_REACTIONS: Step = Steps(&[
     Cluster("crm_attribute --type crm_config --set-name baton --name baton-db-handover --delete"),
 ]);
 const FORGET: PerFamily = any_family("flock /run/baton/db.actions.lock rm --force /run/baton/db.latency");
-/// The primary also knows how much its clients usually commit.
+/// The primary takes a high commit rate for its usual one. Clients that rest would keep nearly half of their commits on
+/// [`SLOW_PRIMARY`], which is the limit for a handover.
+const BUSY_CLIENTS: Step = Steps(&[FullLoad, Write(12)]);
 const READY_FOR_HANDOVER: Step = Steps(&[
     ALL_ARE_FAST,
+    BUSY_CLIENTS,
     Expect(Prints(
         Successor,
         "grep -c 'usual_load.:.[0-9]*,..transactions.:[1-9][0-9]' /run/baton/db.latency",
@@ -146,7 +149,10 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Prints(
                 Replica,
                 "baton history 1",
-                &[any_family("{primary} was slow; nothing was lost")],
+                &[PerFamily {
+                    mariadb: "{primary} was slow; nothing was lost",
+                    mysql: "{primary} was slow; no commit was lost, but non-transactional",
+                }],
             )),
             Slow(Replica, SLOW_PRIMARY),
             Expect(Prints(Primary, "baton status", &[any_family("{primary} was slow too")])),
@@ -201,7 +207,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 "baton switchover --dry-run",
                 &[UNCLEAN, any_family("exit status 1")],
             )),
-            Write(12),
+            BUSY_CLIENTS,
             NOTE_SERVER,
             Slow(Primary, SLOW_PRIMARY),
             Expect(Prints(Replica, "baton status", &[NO_HANDOVER, UNCLEAN])),
@@ -238,7 +244,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
                 "baton switchover --dry-run",
                 &[CORRUPT, any_family("exit status 1")],
             )),
-            Write(12),
+            BUSY_CLIENTS,
             NOTE_SERVER,
             Slow(Primary, SLOW_PRIMARY),
             Expect(Prints(Replica, "baton status", &[NO_HANDOVER, CORRUPT])),
