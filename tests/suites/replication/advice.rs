@@ -45,6 +45,8 @@ fn follow_the_advice_and_promote(node: usize) {
 
     let command = lab.command(N2, &format!("{} --lost n1", status.suggestion("accept-loss")));
     let command = thread::spawn(move || support::run(command));
+    let consent = lab.cluster_file(&format!("option-baton-{}-accept-loss", lab.server(N1).instance));
+    eventually("the accepted loss", SOON, || consent.exists().then_some(()));
     eventually("a promotion score", SOON, || {
         lab.monitor(node);
         lab.score(node)
