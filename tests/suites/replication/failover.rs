@@ -217,6 +217,8 @@ fn asks_in_vain(address: &str) -> bool {
 fn a_primary_that_is_killed_before_anybody_follows_it_comes_back_by_itself() {
     let lab = Lab::serving();
     lab.write(N1, 101);
+    // The commit waits for only one replica, and n3 can be promoted only if it has the row too.
+    lab.same_rows(&[N1, N2, N3]);
     lab.server(N1).crash();
     let transition = lab.transition().demote(N1).stop(&[N1]).promote(N2).close();
     transition.report_positions().try_promote().expect(0);
