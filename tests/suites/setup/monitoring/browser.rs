@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdout, Stdio};
+use std::sync::mpsc::{self, Receiver};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
@@ -17,7 +18,7 @@ const CHROMIUM: &str = r#"exec "$0" --headless --no-sandbox --disable-gpu --remo
 
 pub(super) struct Browser {
     process: Child,
-    answers: BufReader<ChildStdout>,
+    answers: Receiver<Vec<u8>>,
     session: Option<Value>,
     last_id: u64,
     _profile: tempfile::TempDir,
@@ -28,6 +29,19 @@ impl Drop for Browser {
         let _ = killpg(Pid::from_raw(self.process.id().cast_signed()), Signal::SIGKILL);
         let _ = self.process.wait();
     }
+}
+
+/// Reads in a thread, so that a call can time out. Chromium keeps running without answering if the tab's process is killed.
+fn read_messages(pipe: ChildStdout) -> Receiver<Vec<u8>> {
+    let (sender, receiver) = mpsc::channel();
+    std::thread::spawn(move || {
+        for message in BufReader::new(pipe).split(0) {
+            if sender.send(message.unwrap()).is_err() {
+                break;
+            }
+        }
+    });
+    receiver
 }
 
 impl Browser {
@@ -47,7 +61,7 @@ impl Browser {
             .spawn()
             .unwrap();
         let mut browser = Browser {
-            answers: BufReader::new(process.stdout.take().unwrap()),
+            answers: read_messages(process.stdout.take().unwrap()),
             process,
             session: None,
             last_id: 0,
@@ -70,9 +84,8 @@ impl Browser {
         }
         write!(self.process.stdin.as_ref().unwrap(), "{request}\0").unwrap();
         loop {
-            let mut bytes = Vec::new();
-            self.answers.read_until(0, &mut bytes).unwrap();
-            assert_eq!(bytes.pop(), Some(0), "Chromium has exited");
+            let received = self.answers.recv_timeout(support::wait::scaled(TIMEOUT));
+            let bytes = received.unwrap_or_else(|error| panic!("Chromium did not answer {method}: {error}"));
             let mut answer: Value = serde_json::from_slice(&bytes).unwrap();
             if answer["id"] == self.last_id {
                 return answer["result"].take();
