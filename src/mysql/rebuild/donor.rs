@@ -8,8 +8,8 @@ use std::process::Stdio;
 use hmac::Mac;
 
 use super::{
-    COPY_TIMEOUT, GIVE, Request, SILENCE, attribute, error_attribute, older_series, proof, raise_open_files_limit,
-    version,
+    COPY_TIMEOUT, GIVE, Request, SILENCE, attribute, error_attribute, mariadb_backup, older_series, proof,
+    raise_open_files_limit, version,
 };
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
@@ -19,7 +19,7 @@ use crate::mysql::server::dialect::Family;
 use crate::mysql::server::pacing::{self, Program};
 use crate::ocf::env::Context;
 use crate::ocf::log;
-use crate::sys::command::{self, Command};
+use crate::sys::command;
 use crate::sys::deadline::Deadline;
 use crate::sys::peer_tls;
 use crate::sys::tls::Fingerprint;
@@ -87,29 +87,7 @@ pub(super) fn main(mut context: Context, node: &str) -> Result<()> {
 
 fn stream_backup(config: &Config, stream: impl Write + Send) -> Result<()> {
     let pacer = pacing::for_program(config, Program::MariadbBackup);
-    let backup = backup(config)?.args(["--stream=xbstream", "--target-dir=/tmp"]);
-    backup
-        .paced(&pacer)
-        .pipe_to(stream, Deadline::after(COPY_TIMEOUT), SILENCE)
-}
-
-/// The `mariadb-backup` command. It runs as the server's user, which can read the data but none of root's files. That user's database
-/// account is created with the data, or by `baton setup`.
-pub(super) fn backup(config: &Config) -> Result<Command> {
-    let socket = format!("--socket={}", config.socket.display());
-    let datadir = format!("--datadir={}", config.datadir.display());
-    let user = format!("--user={}", config.user);
-    let defaults = config
-        .config
-        .iter()
-        .map(|file| format!("--defaults-file={}", file.display()));
-    Ok(Command::new("nice")
-        .args(["mariadb-backup"])
-        .args(defaults)
-        .args(["--backup"])
-        // The [client] group may name another host.
-        .args(["--host=localhost", &socket, &datadir, &user])
-        .under(&daemon::account(config)?))
+    mariadb_backup::to_stream(mariadb_backup::command(config)?.paced(&pacer), stream)
 }
 
 /// The approximate size of a copy: the tables, without logs and without the hidden directories that hold kept data.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{
-    COPY_TIMEOUT, OldData, SILENCE, clone, donor, exchange, files, locations_outside, raise_open_files_limit,
+    COPY_TIMEOUT, OldData, SILENCE, clone, exchange, files, locations_outside, mariadb_backup, raise_open_files_limit,
     recipient, refuse_empty, run_in,
 };
 use crate::error::Result;
@@ -23,11 +23,8 @@ pub(crate) fn copy(config: &Config, own_name: &str, family: Family, work: &Path,
     match family {
         Family::MariaDb => {
             let pacer = pacing::for_program(config, Program::MariadbBackup);
-            let backup = donor::backup(config)?.args([format!("--target-dir={}", target.display())]);
-            backup
-                .tied()
-                .paced(&pacer)
-                .pipe_to(std::io::sink(), Deadline::after(COPY_TIMEOUT), COPY_TIMEOUT)?;
+            let backup = mariadb_backup::command(config)?.tied().paced(&pacer);
+            mariadb_backup::to_directory(backup, &target)?;
             drop(pacer);
             recipient::prepare(config, &target, None, &pacing::for_files(config))?;
             files::unlink_tablespaces(config, &target)

@@ -14,6 +14,7 @@ pub(crate) mod files;
 mod keys;
 mod layout;
 pub(crate) mod local;
+mod mariadb_backup;
 mod old_data;
 mod older_series;
 pub(super) mod position;
