@@ -1,6 +1,5 @@
 //! The context of a command: this node, its cluster, and the selected resource.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 pub(crate) use crate::cluster::addresses::is_address;
@@ -15,6 +14,7 @@ use crate::mysql::AGENT;
 use crate::mysql::admin::overview::Overview;
 use crate::ocf::env::Env;
 use crate::ocf::params::parse_time;
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 use crate::sys::parallel::both;
 use crate::sys::{clock, process};
@@ -32,21 +32,8 @@ const INFINITY: i64 = 1_000_000;
 
 pub(crate) const TOO_OLD: &str = "it is too old to rejoin the other nodes. Upgrade this node, and then start Pacemaker";
 
-/// Whether this program has changed the cluster. It belongs to the process, because a command may use several contexts or none, and
-/// the answer must outlive an error.
-static CHANGED: AtomicBool = AtomicBool::new(false);
-
-/// Whether this process has changed the cluster. If so, an error means that the command failed partway.
-pub(crate) fn has_changed() -> bool {
-    CHANGED.load(Ordering::Relaxed)
-}
-
-/// Call this before a change that does not use [`ClusterContext::change`], such as one on another node.
-pub(crate) fn note_change() {
-    CHANGED.store(true, Ordering::Relaxed);
-}
-
 pub(crate) struct ClusterContext {
+    pub(crate) recorder: Recorder,
     pub(crate) tools: Tools,
     /// This node's name in the cluster.
     pub(crate) own_name: String,
@@ -73,12 +60,13 @@ impl ClusterContext {
     ///
     /// # Errors
     /// When this node belongs to no cluster, or it is not clear which resource is meant.
-    pub(crate) fn find(wanted: Option<&str>, limit: Duration) -> Result<ClusterContext> {
-        ClusterContext::around(limit, |configuration| database(configuration, wanted))
+    pub(crate) fn find(recorder: &Recorder, wanted: Option<&str>, limit: Duration) -> Result<ClusterContext> {
+        ClusterContext::around(recorder, limit, |configuration| database(configuration, wanted))
     }
 
     /// The same for any resource.
     pub(crate) fn around(
+        recorder: &Recorder,
         limit: Duration,
         choose: impl Fn(&Configuration) -> Result<Resource>,
     ) -> Result<ClusterContext> {
@@ -98,6 +86,7 @@ impl ClusterContext {
         let configuration = configuration.or_else(|_| Configuration::on_disk())?;
         let own_name = votes.and_then(|votes| configuration.node_numbered(votes.own_id));
         Ok(ClusterContext {
+            recorder: recorder.clone(),
             resource: choose(&configuration)?,
             query_timeout: (limit / 2).min(MAX_QUERY_TIMEOUT),
             attribute_timeout: (limit / 2).max(MAX_QUERY_TIMEOUT),
@@ -112,6 +101,11 @@ impl ClusterContext {
             cluster: cluster.map(|status| status.with_erased_failures(&configuration)),
             configuration,
         })
+    }
+
+    /// A new context for the same command and database. Unlike [`ClusterContext::refresh`], this also reads the votes.
+    pub(crate) fn find_again(&self) -> Result<ClusterContext> {
+        ClusterContext::find(&self.recorder, Some(&self.resource.id), COMMAND_TIMEOUT)
     }
 
     /// Pacemaker's status, or an error with advice for the administrator.
@@ -257,7 +251,9 @@ impl ClusterContext {
     }
 
     pub(crate) fn put_in_standby(&self, node: &str, standby: Standby) -> Result<()> {
-        CHANGED.fetch_or(!self.is_paused(node), Ordering::Relaxed);
+        if !self.is_paused(node) {
+            self.recorder.note_change();
+        }
         self.tools.admin(TOOL_TIMEOUT).begin_standby(node, standby)
     }
 
@@ -267,7 +263,9 @@ impl ClusterContext {
     }
 
     pub(crate) fn end_standby_of_kind(&self, node: &str, standby: Standby) -> Result<()> {
-        CHANGED.fetch_or(self.is_paused(node), Ordering::Relaxed);
+        if self.is_paused(node) {
+            self.recorder.note_change();
+        }
         self.tools.admin(TOOL_TIMEOUT).end_standby(node, standby)
     }
 
@@ -286,7 +284,7 @@ impl ClusterContext {
 
     /// For a call of Pacemaker's tools that counts as a change.
     pub(crate) fn change(&self) -> Admin {
-        note_change();
+        self.recorder.note_change();
         self.tools.admin(TOOL_TIMEOUT)
     }
 

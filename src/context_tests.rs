@@ -27,6 +27,7 @@ fn a_single_server_is_the_primary_of_the_only_node_that_counts() {
         query_timeout: Duration::ZERO,
         attribute_timeout: Duration::ZERO,
         observed_at: 0,
+        recorder: Recorder::unread(),
         configuration,
     };
     assert_eq!(context.primary().as_deref(), Some("n2"));

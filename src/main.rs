@@ -34,6 +34,7 @@ mod output;
 mod parser_tests;
 mod platform;
 mod product;
+mod recorder;
 mod redact;
 mod remote;
 mod serve;

@@ -3,7 +3,6 @@
 use std::io::{BufRead, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -14,9 +13,6 @@ use crate::sys::signals::SignalGuard;
 
 const WIDTH: usize = 80;
 const CLEAR_LINE: &str = "\r\x1b[K";
-
-/// Why the command has not succeeded, for those who do not read its text: `--json`, another node, and `baton status`.
-static ERRORS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Colour {
@@ -51,40 +47,6 @@ pub(crate) fn say(text: &str) {
 /// Prints a line on stderr. Unlike `eprintln!`, this does not panic after a hangup.
 pub(crate) fn warn(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
-}
-
-/// Prints why the command is refused, or has failed.
-pub(crate) fn say_error(text: &str) {
-    note_error(text);
-    say_wrapped("", text);
-}
-
-/// Like [`say_error`], in colour.
-pub(crate) fn say_painted_error(colour: Colour, text: &str) {
-    note_error(text);
-    say_painted(colour, text);
-}
-
-/// Records an error for [`errors`] without printing it, for callers that print it in another way.
-pub(crate) fn note_error(text: &str) {
-    let line = printable(text)
-        .split_whitespace()
-        .map(str::to_owned)
-        .collect::<Vec<_>>()
-        .join(" ");
-    let mut errors = ERRORS.lock().unwrap_or_else(PoisonError::into_inner);
-    if !errors.contains(&line) {
-        errors.push(line);
-    }
-}
-
-/// All reasons so far, on one line.
-pub(crate) fn errors() -> String {
-    let errors = ERRORS.lock().unwrap_or_else(PoisonError::into_inner);
-    if errors.is_empty() {
-        return "The command did not succeed: see its output.".to_owned();
-    }
-    errors.join(" ")
 }
 
 /// Whether the terminal or the pipe of stdout was closed.
@@ -259,18 +221,6 @@ pub(crate) fn size(bytes: u64) -> String {
         10_000_000_000.. => format!("{} GB", bytes / 1_000_000_000),
         _ => format!("{} MB", bytes / 1_000_000),
     }
-}
-
-/// Asks for confirmation, and prints that nothing was changed if it is declined. `yes` means that `--yes` was given.
-///
-/// # Errors
-/// When stdin is not a terminal. The error names the option to use instead.
-pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
-    let agreed = yes || agrees(question)?;
-    if !agreed {
-        say_error("The plan was not confirmed. Nothing was changed.");
-    }
-    Ok(agreed)
 }
 
 /// Asks for yes or no.

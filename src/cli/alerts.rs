@@ -77,8 +77,8 @@ pub(super) fn run(
         Some(Command::Off { consent }) => setup::remove_alerts(&mut context()?, *consent).map(CommandResult::from),
         Some(Command::Test(_)) => match (context()?, AlertConfig::load()?) {
             (context, Some(config)) => Ok(test(&context, &config)),
-            (_, None) => {
-                unconfigured().print_as_error();
+            (context, None) => {
+                unconfigured().print_as_error(&context.recorder);
                 Ok(Health::Degraded.into())
             }
         },
@@ -117,7 +117,7 @@ fn test(context: &ClusterContext, config: &AlertConfig) -> CommandResult {
         match result {
             Ok(()) => output::say_wrapped("sent    ", &config.describe(receiver)),
             Err(error) => {
-                output::note_error(&format!("{receiver}: {error}."));
+                context.recorder.note_error(&format!("{receiver}: {error}."));
                 output::say_wrapped("FAILED  ", &format!("{receiver}: {error}"));
             }
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::shell::Shell;
-use crate::context::{self, COMMAND_TIMEOUT, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
 use crate::health::doctor::fencing::Fencing;
@@ -64,7 +64,7 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
         first.settle()?;
     }
     let mut diagnosis = diagnose(&first, options.here);
-    if options.fix && confirm_fixes(&first.own_name, &diagnosis, options.yes)? {
+    if options.fix && confirm_fixes(&first, &diagnosis, options.yes)? {
         let context = context()?;
         if !options.yes {
             // Apply only the fixes that were shown, and that are still needed after the confirmation.
@@ -76,10 +76,7 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
             diagnosis.findings.retain(is_needed);
         }
         apply_fixes(&context, &diagnosis);
-        diagnosis = diagnose(
-            &ClusterContext::find(Some(&context.resource.id), COMMAND_TIMEOUT)?,
-            options.here,
-        );
+        diagnosis = diagnose(&context.find_again()?, options.here);
     }
     if options.json && !options.fix {
         output::say(&to_json(&diagnosis)?);
@@ -87,7 +84,7 @@ pub(super) fn run(context: impl Fn() -> Result<ClusterContext>, options: Options
         print(&diagnosis);
     }
     for finding in &diagnosis.findings {
-        finding.trouble.note_as_error();
+        finding.trouble.note_as_error(&first.recorder);
     }
     Ok(diagnosis.state)
 }
@@ -152,8 +149,8 @@ fn fixes<'a>(own_name: &'a str, diagnosis: &'a Diagnosis) -> Vec<(&'a str, &'a V
     diagnosis.findings.iter().filter_map(fix).collect()
 }
 
-fn confirm_fixes(own_name: &str, diagnosis: &Diagnosis, yes: bool) -> Result<bool> {
-    let fixes = fixes(own_name, diagnosis);
+fn confirm_fixes(context: &ClusterContext, diagnosis: &Diagnosis, yes: bool) -> Result<bool> {
+    let fixes = fixes(&context.own_name, diagnosis);
     if fixes.is_empty() {
         return Ok(false);
     }
@@ -161,13 +158,13 @@ fn confirm_fixes(own_name: &str, diagnosis: &Diagnosis, yes: bool) -> Result<boo
     for (node, words) in &fixes {
         output::say(&format!("    {node}: {}", finding::typed(words)));
     }
-    output::confirm("Apply them?", yes)
+    context.recorder.confirm("Apply them?", yes)
 }
 
 fn apply_fixes(context: &ClusterContext, diagnosis: &Diagnosis) {
     let fixes = fixes(&context.own_name, diagnosis);
     if !fixes.is_empty() {
-        context::note_change();
+        context.recorder.note_change();
     }
     let (local_fixes, remote_fixes): (Vec<_>, Vec<_>) =
         fixes.into_iter().partition(|(node, _)| *node == context.own_name);

@@ -18,7 +18,7 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, Parser};
 
 use crate::cluster::topology::Topology;
-use crate::context::{self, COMMAND_TIMEOUT, ClusterContext, STATUS_TIMEOUT};
+use crate::context::{COMMAND_TIMEOUT, ClusterContext, STATUS_TIMEOUT};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::operations::outcome::{self, CommandResult};
@@ -28,6 +28,7 @@ use crate::operations::{
     switchover, tune, upgrade, verify,
 };
 use crate::output;
+use crate::recorder::Recorder;
 use crate::redact;
 use crate::remote::{self, join};
 use crate::serve;
@@ -43,28 +44,29 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
     let words = std::iter::once("baton").chain(arguments.iter().map(String::as_str));
     let redact = |message: String| redact::redact_arguments(&message, arguments);
     let wants_json = arguments.iter().any(|argument| argument == "--json");
+    let recorder = &Recorder::default();
     // A script that asked for JSON gets it for an error too.
     let fail = |state: Health, error: &str| {
-        output::note_error(error);
+        recorder.note_error(error);
         if wants_json {
             let result =
-                serde_json::json!({"state": state, "error": output::errors(), "changed": context::has_changed()});
+                serde_json::json!({"state": state, "error": recorder.errors(), "changed": recorder.has_changed()});
             output::say(&result.to_string());
         }
         state
     };
     let execute = |arguments: &Arguments| {
         if wants_json && !arguments.command.has_own_json() {
-            return outcome::report(|| run(arguments));
+            return outcome::report(recorder, || run(recorder, arguments));
         }
-        run(arguments).map(|result| result.state)
+        run(recorder, arguments).map(|result| result.state)
     };
     let health = match Arguments::try_parse_from(words) {
         Ok(arguments) => execute(&arguments).unwrap_or_else(|error| {
             let text = output::printable(&redact(error.to_string()));
             output::warn(&format!("baton: {text}"));
             fail(
-                if context::has_changed() {
+                if recorder.has_changed() {
                     Health::Critical
                 } else {
                     Health::Unknown
@@ -85,10 +87,10 @@ pub(crate) fn main(arguments: &[String]) -> ExitCode {
     };
     if health != Health::Fine {
         // Save the reason for a calling node. Errors are ignored: the caller has a default text for a missing reason.
-        let _ = remote::reason::leave(&output::errors());
+        let _ = remote::reason::leave(&recorder.errors());
     }
     join::dismiss_all();
-    ExitCode::from(remote::exit_code(health, context::has_changed()))
+    ExitCode::from(remote::exit_code(health, recorder.has_changed()))
 }
 
 /// Removes the hidden commands from clap's suggestions, and suggests `switchover` for `failover`.
@@ -125,19 +127,19 @@ fn prepare_process(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-fn run(arguments: &Arguments) -> Result<CommandResult> {
+fn run(recorder: &Recorder, arguments: &Arguments) -> Result<CommandResult> {
     prepare_process(arguments)?;
     let limit = match arguments.command {
         Command::Status { .. } | Command::Explain { .. } | Command::History(_) => STATUS_TIMEOUT,
         _ => COMMAND_TIMEOUT,
     };
-    let context = || ClusterContext::find(arguments.resource.as_deref(), limit);
+    let context = || ClusterContext::find(recorder, arguments.resource.as_deref(), limit);
     let state = match &arguments.command {
-        Command::Setup(options) => setup::setup(options),
+        Command::Setup(options) => setup::setup(recorder, options),
         Command::Join { node } => join::join(node).map(|()| Health::Fine),
         Command::RestoreHosts => setup::restore_hosts().map(|()| Health::Fine),
         Command::CarryOut => setup::serve_task().map(|()| Health::Fine),
-        Command::Add(options) => setup::add(arguments.resource.as_deref(), options),
+        Command::Add(options) => setup::add(recorder, arguments.resource.as_deref(), options),
         Command::Remove { node, consent, .. } => match node {
             Some(node) => setup::remove_node(&mut context()?, node, *consent),
             None => setup::remove_all(&mut context()?, *consent),
@@ -148,8 +150,10 @@ fn run(arguments: &Arguments) -> Result<CommandResult> {
         Command::History(options) => history::run(&context()?, options),
         Command::Doctor(options) => doctor::run(context, *options),
         Command::Verify(options) => verify::run(&mut context()?, options),
-        Command::Backup { command, from, json } => backup::run(context(), command.as_ref(), from.as_deref(), *json),
-        Command::Restore(options) => return backup::restore::run(context(), options),
+        Command::Backup { command, from, json } => {
+            backup::run(recorder, context(), command.as_ref(), from.as_deref(), *json)
+        }
+        Command::Restore(options) => return backup::restore::run(recorder, context(), options),
         Command::Report(options) => return report::run(&context()?, options),
         Command::Alerts { command, json } => return alerts::run(context, command.as_ref(), *json),
         Command::Serve(options) => serve::run(options, arguments.resource.as_deref()),
@@ -191,8 +195,8 @@ fn run(arguments: &Arguments) -> Result<CommandResult> {
         Command::ConfirmOff { node, consent } => loss::confirm_off(&mut context()?, node, *consent),
         Command::Drain { to } => switchover::drain::serve(&mut context()?, to),
         Command::WarmUp { primary } => switchover::warmup::serve(&context()?, primary),
-        Command::Handover => handover::run(limit),
-        Command::ReplaceSlowPrimary => switchover::slow_primary::run(arguments.resource.as_deref()),
+        Command::Handover => handover::run(recorder, limit),
+        Command::ReplaceSlowPrimary => switchover::slow_primary::run(recorder, arguments.resource.as_deref()),
     };
     state.map(CommandResult::from)
 }

@@ -13,6 +13,7 @@ use crate::code::Code;
 use crate::context::ClusterContext;
 use crate::mysql::admin::overview::tests::{Fault, healthy};
 use crate::mysql::admin::overview::{Access, ActionFailure, FailedAction, Fix, Hook, HookFailure, Overview};
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 
 mod causes;
@@ -64,6 +65,7 @@ fn cluster_with(nodes: &[&str], edit: (&str, &str)) -> (ClusterContext, Overview
         query_timeout: Duration::ZERO,
         attribute_timeout: Duration::ZERO,
         observed_at: 0,
+        recorder: Recorder::unread(),
         configuration,
         resource,
     };

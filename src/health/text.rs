@@ -4,6 +4,7 @@ use super::model::{Problem, Role, Row, Summary};
 use super::{Health, backlog, latency, work};
 use crate::code::Code;
 use crate::output::{self, Colour};
+use crate::recorder::Recorder;
 
 pub(crate) fn print(summary: &Summary) {
     let colour = match summary.state {
@@ -47,29 +48,31 @@ pub(crate) fn print(summary: &Summary) {
 }
 
 /// For a command whose result is the cluster's state.
-pub(crate) fn print_as_result(summary: &Summary) {
+pub(crate) fn print_as_result(recorder: &Recorder, summary: &Summary) {
     print(summary);
     if summary.state != Health::Fine {
-        output::note_error(&summary.summary.join(" "));
-        summary.problems.iter().for_each(Problem::note_as_error);
+        recorder.note_error(&summary.summary.join(" "));
+        for problem in &summary.problems {
+            problem.note_as_error(recorder);
+        }
     }
 }
 
 impl Problem {
     /// For a problem that makes a command fail.
-    pub(crate) fn print_as_error(&self) {
-        self.note_as_error();
+    pub(crate) fn print_as_error(&self, recorder: &Recorder) {
+        self.note_as_error(recorder);
         self.print();
     }
 
-    pub(crate) fn note_as_error(&self) {
+    pub(crate) fn note_as_error(&self, recorder: &Recorder) {
         let place = self.node.as_deref().map(|node| format!("{node}: ")).unwrap_or_default();
         let next = self
             .next
             .as_deref()
             .map(|next| format!(" (`{next}`)"))
             .unwrap_or_default();
-        output::note_error(&format!("{place}{}{next}.", self.problem.trim_end_matches(['.', ':'])));
+        recorder.note_error(&format!("{place}{}{next}.", self.problem.trim_end_matches(['.', ':'])));
     }
 
     pub(crate) fn print(&self) {

@@ -4,6 +4,7 @@ use super::outcome::ChangeReport;
 use crate::error::Result;
 use crate::health::Health;
 use crate::output;
+use crate::recorder::Recorder;
 
 #[derive(Clone, Copy, Default, clap::Args)]
 pub(crate) struct Consent {
@@ -27,11 +28,11 @@ impl Consent {
     }
 
     /// Asks for confirmation. Returns the command's result if it must end here: after a refusal, and in every dry run.
-    pub(crate) fn declined(self, question: &str) -> Result<Option<Health>> {
+    pub(crate) fn declined(self, recorder: &Recorder, question: &str) -> Result<Option<Health>> {
         if self.dry_run {
             return Ok(Some(end_dry_run()));
         }
-        Ok((!output::confirm(question, self.yes)?).then_some(Health::Degraded))
+        Ok((!recorder.confirm(question, self.yes)?).then_some(Health::Degraded))
     }
 
     /// For a command that continues on another node.

@@ -16,6 +16,7 @@ use crate::health::Health;
 use crate::health::obstacles::{OldPrimary, forbidding_constraint};
 use crate::output;
 use crate::platform::systemd;
+use crate::recorder::Recorder;
 use crate::sys::command::Command;
 use crate::sys::deadline::Deadline;
 
@@ -28,10 +29,10 @@ const WALL_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Moves each primary away from this node, which is shutting down. A failure never delays the shutdown: Pacemaker will do the rest.
-pub(crate) fn run(limit: Duration) -> Result<Health> {
+pub(crate) fn run(recorder: &Recorder, limit: Duration) -> Result<Health> {
     let deadline = Deadline::after(SUCCESSOR_TIMEOUT);
     for database in context::database_names(limit) {
-        let mut context = ClusterContext::find(Some(&database), limit)?;
+        let mut context = ClusterContext::find(recorder, Some(&database), limit)?;
         if context.pacemaker_runs && context.primary().is_none() {
             refresh_when_idle(&mut context, deadline);
         }

@@ -16,6 +16,7 @@ use crate::mysql::records::work::WorkGuard;
 pub(crate) use crate::mysql::records::work::WorkKind;
 use crate::mysql::records::{commands, work};
 use crate::output;
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files};
 
@@ -46,6 +47,7 @@ impl<'a> Intent<'a> {
 pub(crate) struct CommandJournal(Option<OpenRecord>);
 
 struct OpenRecord {
+    recorder: Recorder,
     tools: Tools,
     resource: String,
     record: RefCell<CommandRecord>,
@@ -65,6 +67,7 @@ impl CommandJournal {
     pub(crate) fn begin(context: &ClusterContext, intent: Intent<'_>) -> CommandJournal {
         let id = format!("{}-{}-{}", context.own_name, std::process::id(), clock::unix_millis());
         let journal = CommandJournal(Some(OpenRecord {
+            recorder: context.recorder.clone(),
             tools: context.tools.clone(),
             resource: context.resource.id.clone(),
             has_leftovers: Cell::new(false),
@@ -117,7 +120,7 @@ impl CommandJournal {
         };
         let failure = match &result {
             Ok(Health::Fine) => None,
-            Ok(_) => Some(output::errors()),
+            Ok(_) => Some(open.recorder.errors()),
             Err(error) => Some(format!("{}.", output::printable(&error.to_string()))),
         };
         if let Some(failure) = failure.filter(|_| open.has_leftovers.get() || output::has_lost_reader()) {
@@ -217,7 +220,7 @@ pub(crate) fn dismiss(context: &ClusterContext, consent: Consent) -> Result<Heal
         .into_iter()
         .partition(|record| record.cleanup.is_some());
     for record in &with_data {
-        problem(record).print_as_error();
+        problem(record).print_as_error(&context.recorder);
     }
     let health = if with_data.is_empty() {
         Health::Fine
@@ -239,10 +242,10 @@ pub(crate) fn dismiss(context: &ClusterContext, consent: Consent) -> Result<Heal
     if consent.dry_run {
         return Ok(end_dry_run().max(health));
     }
-    if let Some(health) = consent.declined("Continue?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Continue?")? {
         return Ok(health);
     }
-    context::note_change();
+    context.recorder.note_change();
     for record in &others {
         delete(context, record)?;
         if let Some(node) = record.subject.strip_prefix(&Subject::Membership("").name()) {

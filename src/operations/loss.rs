@@ -8,7 +8,7 @@ use super::consent::{Consent, end_dry_run};
 use super::outcome::ChangeReport;
 use crate::cluster::topology::Topology;
 use crate::code::Code;
-use crate::context::{self, COMMAND_TIMEOUT, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::model::Problem;
@@ -19,6 +19,7 @@ use crate::mysql::admin::lone_boot::LoneBoot;
 use crate::mysql::admin::overview::{Member, Overview};
 use crate::mysql::dual_primary::record;
 use crate::output::{self, Ticker, ask};
+use crate::recorder::Recorder;
 use crate::remote;
 use crate::sys::clock;
 
@@ -66,7 +67,7 @@ pub(crate) fn accept(context: &mut ClusterContext, options: &Options) -> Result<
     let plan = match plan(context, &overview) {
         Answer::Yes(plan) => plan,
         Answer::No(reason) => {
-            output::say_error(&format!("{reason}. Nothing was changed."));
+            context.recorder.say_error(&format!("{reason}. Nothing was changed."));
             return Ok(Health::Degraded);
         }
     };
@@ -76,7 +77,7 @@ pub(crate) fn accept(context: &mut ClusterContext, options: &Options) -> Result<
     if options.dry_run {
         return Ok(end_dry_run());
     }
-    if !confirm_by_node_name(options.lost.as_deref(), &plan.node, plan.role)? {
+    if !confirm_by_node_name(&context.recorder, options.lost.as_deref(), &plan.node, plan.role)? {
         return Ok(Health::Degraded);
     }
     let number = overview.epoch.as_ref().map_or(0, |epoch| epoch.number);
@@ -146,7 +147,7 @@ pub(crate) fn plan(context: &ClusterContext, overview: &Overview) -> Answer<Plan
     })
 }
 
-fn confirm_by_node_name(given: Option<&str>, node: &str, role: &str) -> Result<bool> {
+fn confirm_by_node_name(recorder: &Recorder, given: Option<&str>, node: &str, role: &str) -> Result<bool> {
     let answer = match given {
         Some(given) => given.to_owned(),
         None => ask(
@@ -155,7 +156,7 @@ fn confirm_by_node_name(given: Option<&str>, node: &str, role: &str) -> Result<b
         )?,
     };
     if answer != node {
-        output::say_error(&format!("The name does not match {node}. Nothing was changed."));
+        recorder.say_error(&format!("The name does not match {node}. Nothing was changed."));
     }
     Ok(answer == node)
 }
@@ -165,14 +166,16 @@ fn accept_for_pair(context: &mut ClusterContext, options: &Options) -> Result<He
     let id = context.resource.id.clone();
     let (running, down): (Vec<_>, Vec<_>) = context.nodes().into_iter().partition(|node| context.runs_on(&id, node));
     let ([node], [lost], None) = (&running[..], &down[..], context.primary()) else {
-        output::say_error("No read-only node is waiting for a stopped peer: see baton status. Nothing was changed.");
+        context
+            .recorder
+            .say_error("No read-only node is waiting for a stopped peer: see baton status. Nothing was changed.");
         return Ok(Health::Degraded);
     };
     if *node != context.own_name {
         let mut arguments = vec!["accept-loss", "--resource", &id];
         arguments.extend(options.dry_run.then_some("--dry-run"));
         arguments.extend(options.lost.iter().flat_map(|given| ["--lost", given]));
-        return remote::interactive(node, &arguments);
+        return remote::interactive(&context.recorder, node, &arguments);
     }
     let text = format!(
         "{node} will apply what it has received, and become writable. It may lack whatever {lost} committed while {node} was \
@@ -183,10 +186,12 @@ fn accept_for_pair(context: &mut ClusterContext, options: &Options) -> Result<He
     if options.dry_run {
         return Ok(end_dry_run());
     }
-    if !confirm_by_node_name(options.lost.as_deref(), lost, LOST_NODE)? || !context.still_has(&roles)? {
+    if !confirm_by_node_name(&context.recorder, options.lost.as_deref(), lost, LOST_NODE)?
+        || !context.still_has(&roles)?
+    {
         return Ok(Health::Degraded);
     }
-    context::note_change();
+    context.recorder.note_change();
     record::accept_loss(&context.resource, node)?;
     context.wait_until(
         &format!("{node} to become writable (see baton status)"),
@@ -207,7 +212,7 @@ fn await_coordinator(context: &mut ClusterContext) -> Result<()> {
         Ok(context.status()?.has_coordinator.then_some(()))
     })?;
     // The votes may have changed too.
-    *context = ClusterContext::find(Some(&context.resource.id), COMMAND_TIMEOUT)?;
+    *context = context.find_again()?;
     Ok(())
 }
 
@@ -228,7 +233,7 @@ fn await_fencing(context: &mut ClusterContext) -> Result<bool> {
         }
     }
     let text = "it is lost and not fenced, so nothing was changed. If you have verified that it is powered off:";
-    Problem::on(&node, text, Some(format!("baton confirm-off {node}"))).print_as_error();
+    Problem::on(&node, text, Some(format!("baton confirm-off {node}"))).print_as_error(&context.recorder);
     Ok(false)
 }
 
@@ -246,7 +251,7 @@ fn allow_promotion(context: &mut ClusterContext, number: u64, former: &str) -> R
     match promoted {
         Ok(primary) => output::say(&format!("{primary} is primary.")),
         Err(error) => {
-            output::say_error(&format!(
+            context.recorder.say_error(&format!(
                 "The loss is accepted, but {error}. For the reason, run: baton explain"
             ));
             let revocation = revocation(&option);
@@ -297,7 +302,7 @@ fn unclean(context: &ClusterContext) -> Result<Option<String>> {
 pub(crate) fn confirm_off(context: &mut ClusterContext, node: &str, consent: Consent) -> Result<Health> {
     await_coordinator(context)?;
     let lone_boot = match wait_for(context, node)? {
-        Wait::Over => return not_awaited(node),
+        Wait::Over => return not_awaited(&context.recorder, node),
         Wait::ForNode => LoneBoot::NotApplicable,
         Wait::ForBoth => context.overview()?.lone_boot,
     };
@@ -309,14 +314,14 @@ pub(crate) fn confirm_off(context: &mut ClusterContext, node: &str, consent: Con
          machine itself: it must be powered off, or have rebooted since it was lost."
     );
     output::say_wrapped("", &text);
-    if let Some(health) = consent.declined(&format!("Is {node} powered off?"))? {
+    if let Some(health) = consent.declined(&context.recorder, &format!("Is {node} powered off?"))? {
         return Ok(health);
     }
     // Checks again, because the confirmation may have taken a long time: a node that has come back must not be declared off.
     context.refresh()?;
     let wait = wait_for(context, node)?;
     if wait == Wait::Over {
-        return not_awaited(node);
+        return not_awaited(&context.recorder, node);
     }
     if wait == Wait::ForBoth {
         cancel_wait_for_all(context)?;
@@ -398,8 +403,8 @@ fn wait_for(context: &ClusterContext, node: &str) -> Result<Wait> {
     }
 }
 
-fn not_awaited(node: &str) -> Result<Health> {
-    output::say_error(&format!(
+fn not_awaited(recorder: &Recorder, node: &str) -> Result<Health> {
+    recorder.say_error(&format!(
         "The cluster is not waiting for {node} to be fenced. Nothing was changed."
     ));
     Ok(Health::Degraded)

@@ -76,7 +76,7 @@ fn begin(context: &mut ClusterContext, consent: Consent) -> Result<Health> {
     context.refresh()?;
     if !is_idle || context.primary().is_none() {
         output::say("A failover or a start may be in progress, and would stop halfway.");
-        if let Some(health) = consent.declined("Continue?")? {
+        if let Some(health) = consent.declined(&context.recorder, "Continue?")? {
             return Ok(health);
         }
     }
@@ -102,7 +102,7 @@ fn end(context: &mut ClusterContext, node: Option<&str>, consent: Consent) -> Re
     let state = if consent.dry_run {
         end_dry_run()
     } else if !warnings.is_empty()
-        && let Some(health) = consent.declined("End maintenance mode?")?
+        && let Some(health) = consent.declined(&context.recorder, "End maintenance mode?")?
     {
         health
     } else {
@@ -131,7 +131,9 @@ fn manage_again(context: &mut ClusterContext, node: Option<&str>) -> Result<Heal
     if unmanaged_nodes(context).is_empty() {
         return Ok(Health::Fine);
     }
-    output::say_error("A node attribute, a rule or a resource default still leaves the database unmanaged.");
+    context
+        .recorder
+        .say_error("A node attribute, a rule or a resource default still leaves the database unmanaged.");
     Ok(Health::Degraded)
 }
 

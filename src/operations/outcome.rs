@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use nix::unistd::dup2_stdout;
 use serde::{Deserialize, Serialize};
 
-use crate::context;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::output;
+use crate::recorder::Recorder;
 
 /// The option is declared here and acted on in `cli`, for all commands at once.
 #[derive(Clone, Copy, Default, clap::Args)]
@@ -110,7 +110,7 @@ pub(crate) struct Parameter {
 }
 
 /// Runs a command, and prints its outcome.
-pub(crate) fn report(command: impl FnOnce() -> Result<CommandResult>) -> Result<Health> {
+pub(crate) fn report(recorder: &Recorder, command: impl FnOnce() -> Result<CommandResult>) -> Result<Health> {
     let failed = |errno| Error::os("redirecting the output", errno);
     let stdout = std::io::stdout().as_fd().try_clone_to_owned();
     let stdout = stdout.map_err(|error| Error::os("redirecting the output", error))?;
@@ -120,8 +120,8 @@ pub(crate) fn report(command: impl FnOnce() -> Result<CommandResult>) -> Result<
     let CommandResult { state, details } = result?;
     output::say(&output::to_json(&Outcome {
         state,
-        changed: context::has_changed(),
-        error: (state != Health::Fine).then(output::errors),
+        changed: recorder.has_changed(),
+        error: (state != Health::Fine).then(|| recorder.errors()),
         details,
     })?);
     Ok(state)

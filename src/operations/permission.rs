@@ -3,14 +3,13 @@
 use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::obstacles::{Action, Facts, obstacles};
-use crate::output;
 
 impl ClusterContext {
     /// Prints the first obstacle, and returns whether there is one.
     pub(crate) fn refuses(&self, action: Action<'_>) -> Result<bool> {
         let found = obstacles(&Facts::of(self, &self.overview()?), action);
         if let Some(obstacle) = found.first() {
-            output::say_error(&format!("{obstacle}. Nothing was changed."));
+            self.recorder.say_error(&format!("{obstacle}. Nothing was changed."));
         }
         Ok(!found.is_empty())
     }

@@ -27,7 +27,9 @@ pub(crate) struct Options {
 
 pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<CommandResult> {
     if !context.topology().has_switchover() {
-        output::say_error("Both nodes are primaries, so neither is promoted. Nothing was changed.");
+        context
+            .recorder
+            .say_error("Both nodes are primaries, so neither is promoted. Nothing was changed.");
         return Ok(Health::Degraded.into());
     }
     if let Some((node, wanted)) = options.node.as_deref().zip(options.preference) {
@@ -82,7 +84,7 @@ fn may_exclude(context: &mut ClusterContext, node: &str, consent: Consent) -> Re
         output::say(&format!(
             "Only {only} could be primary then, so there would be no failover."
         ));
-        if !output::confirm("Continue?", consent.yes || consent.dry_run)? {
+        if !context.recorder.confirm("Continue?", consent.yes || consent.dry_run)? {
             return Ok(false);
         }
     }
@@ -95,7 +97,7 @@ fn may_exclude(context: &mut ClusterContext, node: &str, consent: Consent) -> Re
     } else {
         return Ok(true);
     };
-    output::say_error(&format!("{refusal} Nothing was changed."));
+    context.recorder.say_error(&format!("{refusal} Nothing was changed."));
     Ok(false)
 }
 

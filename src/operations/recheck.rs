@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::context::{COMMAND_TIMEOUT, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::mysql::admin::overview::Member;
 use crate::mysql::records::stored;
@@ -85,11 +85,12 @@ impl ClusterContext {
 
     /// Returns whether the nodes still have these roles, and prints an error if not.
     pub(crate) fn still_has(&self, roles: &Roles) -> Result<bool> {
-        let mut now = ClusterContext::find(Some(&self.resource.id), COMMAND_TIMEOUT)?;
+        let mut now = self.find_again()?;
         now.settle()?;
         let is_unchanged = now.roles()? == *roles;
         if !is_unchanged {
-            output::say_error("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
+            self.recorder
+                .say_error("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
         }
         Ok(is_unchanged)
     }

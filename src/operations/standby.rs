@@ -71,7 +71,7 @@ pub(crate) fn pause(context: &mut ClusterContext, node: &str, consent: Consent) 
         output::say_wrapped("", &text);
     }
     context.name_others(&[node.to_owned()]);
-    if let Some(health) = consent.declined("Continue?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Continue?")? {
         return Ok(health);
     }
     journal::release_standby(context, node)?;
@@ -87,7 +87,7 @@ pub(crate) fn is_refused(context: &ClusterContext, node: &str) -> Result<bool> {
     if context.needs_switchover(node)
         && let Answer::No(reason) = plan(context, None, OldPrimary::Stops)?
     {
-        output::say_error(&reason);
+        context.recorder.say_error(&reason);
         return Ok(true);
     }
     Ok(false)
@@ -103,7 +103,7 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
     }
     if let Some(peer) = context.writable_peer(node) {
         if let Answer::No(reason) = peer::catch_up(context, node, &peer, CATCH_UP_TIMEOUT)? {
-            output::say_error(&format!("{reason}. Nothing was changed."));
+            context.recorder.say_error(&format!("{reason}. Nothing was changed."));
             return Ok(Health::Degraded);
         }
         output::say(&format!(
@@ -118,7 +118,7 @@ pub(crate) fn stop(context: &mut ClusterContext, node: &str) -> Result<Health> {
     if context.needs_switchover(node) {
         match plan(context, None, OldPrimary::Stops)? {
             Answer::No(reason) => {
-                output::say_error(&reason);
+                context.recorder.say_error(&reason);
                 return Ok(Health::Degraded);
             }
             Answer::Yes(plan) => {
@@ -167,11 +167,13 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
     let is_running = !context.is_paused(node) && context.runs_on(&context.resource.id, node);
     context.end_standby(node)?;
     if context.resource.is_disabled() {
-        output::say_error("The database is stopped on all nodes. To start it: baton start");
+        context
+            .recorder
+            .say_error("The database is stopped on all nodes. To start it: baton start");
         return Ok(Health::Degraded);
     }
     if is_off {
-        output::say_error(&format!(
+        context.recorder.say_error(&format!(
             "{node} is offline: its server will start when the node rejoins the cluster."
         ));
         return Ok(Health::Degraded);
@@ -198,7 +200,7 @@ pub(crate) fn resume(context: &mut ClusterContext, node: &str) -> Result<Health>
             Ok(Health::Fine)
         }
         Some(condition) => {
-            Problem::on(node, condition.reason, None).print_as_error();
+            Problem::on(node, condition.reason, None).print_as_error(&context.recorder);
             Ok(Health::Degraded)
         }
     }
@@ -222,7 +224,9 @@ pub(super) fn await_startup(context: &mut ClusterContext, node: &str) -> Result<
         Ok((responds && context.start_failure(node).is_none()).then_some(None))
     })?;
     if let Some(summary) = failure {
-        summary.problems_of(node).for_each(Problem::print_as_error);
+        for problem in summary.problems_of(node) {
+            problem.print_as_error(&context.recorder);
+        }
         return Ok(false);
     }
     Ok(true)

@@ -10,7 +10,7 @@ use crate::cluster::cib_patch::{self, Edits};
 use crate::cluster::status::Status;
 use crate::cluster::topology::Topology;
 use crate::code::Code;
-use crate::context::{COMMAND_TIMEOUT, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::obstacles::Action;
 use crate::health::summary::summarize;
@@ -39,7 +39,7 @@ pub(crate) fn stop(context: &mut ClusterContext, consent: Consent) -> Result<Hea
              back. The virtual IPs stop too, as does any resource that depends on the database.",
     );
     warn_before_stop(context)?;
-    if let Some(health) = consent.declined("Stop it on all nodes?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Stop it on all nodes?")? {
         return Ok(health);
     }
     require_stoppable(context)?;
@@ -119,7 +119,7 @@ fn start_servers(context: &mut ClusterContext, nodes: &[String]) -> Result<Healt
     }
     let is_serving = Ticker::during(|| await_cluster(context, nodes))?;
     let summary = summarize(context, &context.overview()?);
-    text::print_as_result(&summary);
+    text::print_as_result(&context.recorder, &summary);
     let has_all_nodes = context
         .nodes()
         .iter()
@@ -143,7 +143,7 @@ fn await_membership(context: &mut ClusterContext) -> Result<()> {
             Ok(has_formed(context.status()?).then_some(()))
         });
         // The votes have changed too.
-        *context = ClusterContext::find(Some(&context.resource.id), COMMAND_TIMEOUT)?;
+        *context = context.find_again()?;
     }
     context.reread_resource()
 }

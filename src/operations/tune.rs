@@ -1,6 +1,6 @@
 //! `baton tune`: gives this node's server the current replication defaults. `baton doctor --fix` runs it where it is needed.
 
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
 use crate::mysql::admin::tuning::{self, Tuning};
@@ -14,13 +14,13 @@ pub(crate) fn run(context: &ClusterContext) -> Result<Health> {
         return Ok(Health::Fine);
     }
     if !tuning.can_write() {
-        output::say_error(&format!(
+        context.recorder.say_error(&format!(
             "The server does not read {file}. Add this to its option file:"
         ));
         output::say(&format!("[mysqld]\n{}", tuning.missing.join("\n")));
         return Ok(Health::Degraded);
     }
-    context::note_change();
+    context.recorder.note_change();
     tuning.write()?;
     if tuning.has_old_sync {
         output::say(&format!(

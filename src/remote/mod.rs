@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
-use crate::context::{self, COMMAND_TIMEOUT, ClusterContext};
+use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::output;
+use crate::recorder::Recorder;
 use crate::sys::parallel::at_once;
 use crate::sys::random;
 pub(crate) use join::is_same_host;
@@ -75,18 +76,18 @@ impl Node {
     }
 
     /// Runs `baton` there on a terminal, where it can ask for confirmation, show progress and be interrupted.
-    pub(crate) fn run(&self, arguments: &[&str]) -> Result<Health> {
+    pub(crate) fn run(&self, recorder: &Recorder, arguments: &[&str]) -> Result<Health> {
         let token = random::hex::<8>()?;
         let streams = Streams::Terminal { token: token.clone() };
         let code = self.send(&Request::new(arguments, streams))?.code;
         let (health, has_changed) = request::parse_exit_code(code);
         if has_changed {
-            context::note_change();
+            recorder.note_change();
         }
         if health != Health::Fine {
             // Releases up to 1.1 do not save the reason.
             let reason = self.query(&[reason::COMMAND, &token], String::new(), COMMAND_TIMEOUT);
-            output::note_error(&reason.unwrap_or_else(|_| format!("The command did not succeed on {}.", self.name)));
+            recorder.note_error(&reason.unwrap_or_else(|_| format!("The command did not succeed on {}.", self.name)));
         }
         Ok(health)
     }
@@ -128,8 +129,8 @@ pub(crate) fn baton(node: &str, arguments: &[&str], limit: Duration) -> Result<S
 }
 
 /// [`Node::run`] on another node.
-pub(crate) fn interactive(node: &str, arguments: &[&str]) -> Result<Health> {
-    connect_for(node, arguments)?.run(arguments)
+pub(crate) fn interactive(recorder: &Recorder, node: &str, arguments: &[&str]) -> Result<Health> {
+    connect_for(node, arguments)?.run(recorder, arguments)
 }
 
 /// [`Node::query`] on all of these nodes except this one, concurrently.

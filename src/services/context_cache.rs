@@ -3,6 +3,7 @@
 use crate::cluster::configuration::Configuration;
 use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::Result;
+use crate::recorder::Recorder;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
@@ -28,7 +29,7 @@ impl ContextCache {
                 return Ok(self.context.insert(context));
             }
         }
-        let context = ClusterContext::find(Some(resource), COMMAND_TIMEOUT)?;
+        let context = ClusterContext::find(&Recorder::unread(), Some(resource), COMMAND_TIMEOUT)?;
         let previous = self.cib.replace(context.configuration.clone());
         self.is_consistent = previous == self.cib && context.votes.is_some();
         Ok(self.context.insert(context))

@@ -18,6 +18,7 @@ use crate::health::Health;
 use crate::health::model::Service;
 use crate::health::snapshot::{DIRECTORY, Snapshot};
 use crate::platform::systemd;
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 use crate::sys::{clock, files};
 
@@ -151,7 +152,7 @@ impl Observer {
     fn take_snapshot(&self, limit: Duration) -> Result<Snapshot> {
         let uptime = clock::uptime();
         let unix_seconds = clock::unix_seconds();
-        let context = ClusterContext::find(Some(&self.resource), limit)?;
+        let context = ClusterContext::find(&Recorder::unread(), Some(&self.resource), limit)?;
         Ok(Snapshot::new(&context, &context.overview()?, uptime, unix_seconds))
     }
 }

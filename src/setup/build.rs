@@ -26,6 +26,7 @@ use crate::health::{self, Health, summary};
 use crate::mysql::admin::provision::AdminLogin;
 use crate::operations::journal;
 use crate::output::{self, Colour, Ticker};
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 use crate::sys::files;
 use crate::sys::parallel::at_once;
@@ -39,7 +40,7 @@ enum DrillOption {
 /// Carries out a confirmed plan.
 type RunPlan<'a> = &'a dyn Fn(&Executor<'_>, &ClusterSpec) -> Result<Health>;
 
-pub(crate) fn setup(options: &SetupOptions) -> Result<Health> {
+pub(crate) fn setup(recorder: &Recorder, options: &SetupOptions) -> Result<Health> {
     let drill = if options.without_drill || options.adopt {
         DrillOption::Skip
     } else {
@@ -51,26 +52,22 @@ pub(crate) fn setup(options: &SetupOptions) -> Result<Health> {
         .map(AdminLogin::from_file)
         .transpose()?;
     let specify = |names: &Names| {
-        let mut spec = options.spec(existing_cluster().as_ref(), names)?;
+        let mut spec = options.spec(existing_cluster(recorder).as_ref(), names)?;
         if lacks_fencing(&spec) && (options.without_fencing || options.common.consent.dry_run) {
             spec.devices.push(FenceDevice::manual(&spec.nodes));
         }
         Ok(spec)
     };
-    build(
-        &options.common,
-        drill,
-        login,
-        specify,
-        &|executor, _| Ok(executor.run()),
-    )
+    build(recorder, &options.common, drill, login, specify, &|executor, _| {
+        Ok(executor.run())
+    })
 }
 
-pub(crate) fn add(resource: Option<&str>, options: &AddOptions) -> Result<Health> {
+pub(crate) fn add(recorder: &Recorder, resource: Option<&str>, options: &AddOptions) -> Result<Health> {
     // A member with a new address cannot be reached under its name yet.
     let known_as = session::name_of(&options.node);
     let specify = |names: &Names| {
-        let mut context = ClusterContext::find(resource, COMMAND_TIMEOUT)?;
+        let mut context = ClusterContext::find(recorder, resource, COMMAND_TIMEOUT)?;
         context.settle()?;
         context.require_service(&context.own_name)?;
         options.spec(&context, names, known_as.as_deref())
@@ -79,7 +76,7 @@ pub(crate) fn add(resource: Option<&str>, options: &AddOptions) -> Result<Health
         let Mode::Add { node, .. } = &spec.mode else {
             return Ok(executor.run());
         };
-        let context = ClusterContext::find(resource, COMMAND_TIMEOUT)?;
+        let context = ClusterContext::find(recorder, resource, COMMAND_TIMEOUT)?;
         let journal = options.begin_journal(&context, node)?;
         let health = executor.run();
         if health == Health::Fine || !output::has_lost_reader() {
@@ -87,12 +84,12 @@ pub(crate) fn add(resource: Option<&str>, options: &AddOptions) -> Result<Health
         }
         journal.end(Ok(health))
     };
-    build(&options.common, DrillOption::Skip, None, specify, &run)
+    build(recorder, &options.common, DrillOption::Skip, None, specify, &run)
 }
 
 /// The cluster of an earlier run. If that was interrupted, Pacemaker may need a moment to promote a node.
-fn existing_cluster() -> Option<ClusterContext> {
-    let mut context = ClusterContext::find(None, COMMAND_TIMEOUT).ok()?;
+fn existing_cluster(recorder: &Recorder) -> Option<ClusterContext> {
+    let mut context = ClusterContext::find(recorder, None, COMMAND_TIMEOUT).ok()?;
     let deadline = Deadline::after(COMMAND_TIMEOUT);
     while context.primary().is_none() && !deadline.expired() && context.refresh().is_ok() {
         deadline.pause(Duration::from_millis(500));
@@ -111,6 +108,7 @@ fn addresses_in_use(spec: &ClusterSpec) -> Vec<IpAddr> {
 }
 
 fn build(
+    recorder: &Recorder,
     options: &CommonOptions,
     drill: DrillOption,
     mut login: Option<AdminLogin>,
@@ -128,7 +126,7 @@ fn build(
     output::say("Checking all nodes. Nothing is changed yet.");
     let session = match Session::open(&typed, &local) {
         Ok(session) => session,
-        Err(problems) => return Ok(refuse(&problems)),
+        Err(problems) => return Ok(refuse(recorder, &problems)),
     };
     // Until the lock was taken, another command may have changed the cluster.
     let mut spec = specify(&session.names)?;
@@ -140,7 +138,7 @@ fn build(
     require_devices(&spec)?;
     let problems = cloud::preflight::run(&session, &mut spec);
     if !problems.is_empty() {
-        return Ok(refuse(&problems));
+        return Ok(refuse(recorder, &problems));
     }
     resolve_connectivity(&session, &mut spec).during("--connectivity-check")?;
     let is_interactive = !options.consent.yes && std::io::stdin().is_terminal();
@@ -152,14 +150,14 @@ fn build(
         }
         let mut layout = match Layout::new(&spec, &facts, &in_use) {
             Ok(layout) => layout,
-            Err(problems) => return Ok(refuse(&problems)),
+            Err(problems) => return Ok(refuse(recorder, &problems)),
         };
         let mut problems = Ticker::during(|| probe(&session, &mut layout))?;
         problems.extend(layout.check_moved(&local));
         let newer = newer_server::check(&layout)?;
         problems.extend(newer.problems);
         if !problems.is_empty() {
-            return Ok(refuse(&problems));
+            return Ok(refuse(recorder, &problems));
         }
         if !lacks_fencing(&spec) {
             let files = shared_files::collect(&session, &layout, login.clone(), &options.directory)?;
@@ -169,7 +167,14 @@ fn build(
                 Ok(is_unchanged(&facts, &now) && specify(&session.names)?.mode.primary() == spec.mode.primary())
             };
             let notes = [warnings(&layout), unpackaged(&layout, &files), newer.notes].concat();
-            return confirm_and_apply(&session, &layout, &plan, &notes, options, is_current, run);
+            let executor = Executor {
+                recorder,
+                session: &session,
+                plan: &plan,
+                devices: &spec.devices,
+                assume_yes: options.consent.yes,
+            };
+            return confirm_and_apply(&executor, &layout, &notes, options, is_current, run);
         }
         prompts::explain_fencing(&spec);
         if !is_interactive {
@@ -179,7 +184,7 @@ fn build(
             )));
         }
         if !prompts::choose_fencing(&mut spec)? {
-            output::say_error("Nothing was changed.");
+            recorder.say_error("Nothing was changed.");
             return Ok(Health::Degraded);
         }
     }
@@ -250,10 +255,12 @@ fn gather_facts(session: &Session, spec: &ClusterSpec, login: Option<&AdminLogin
     Ok(facts)
 }
 
-fn refuse(problems: &[Problem]) -> Health {
+fn refuse(recorder: &Recorder, problems: &[Problem]) -> Health {
     output::say_painted(Colour::Yellow, "Preflight checks failed:");
-    problems.iter().for_each(Problem::print_as_error);
-    output::say_error("Nothing was changed. Fix these errors and rerun the command.");
+    for problem in problems {
+        problem.print_as_error(recorder);
+    }
+    recorder.say_error("Nothing was changed. Fix these errors and rerun the command.");
     Health::Degraded
 }
 
@@ -284,9 +291,8 @@ fn is_unchanged(before: &[NodeFacts], now: &[NodeFacts]) -> bool {
 
 /// `is_current` checks the nodes again after the confirmation prompt.
 fn confirm_and_apply(
-    session: &Session,
+    executor: &Executor<'_>,
     layout: &Layout<'_>,
-    plan: &Plan,
     notes: &[String],
     options: &CommonOptions,
     is_current: impl FnOnce() -> Result<bool>,
@@ -294,31 +300,26 @@ fn confirm_and_apply(
 ) -> Result<Health> {
     let spec = layout.spec;
     let assume_yes = options.consent.yes;
-    let executor = Executor {
-        session,
-        plan,
-        devices: &spec.devices,
-        assume_yes,
-    };
+    let recorder = executor.recorder;
     executor.print_plan(notes);
     if options.consent.dry_run {
         executor.print_commands();
         return Ok(Health::Fine);
     }
-    if !output::confirm("Continue?", assume_yes)? {
+    if !recorder.confirm("Continue?", assume_yes)? {
         return Ok(Health::Degraded);
     }
     if !assume_yes && !Ticker::during(is_current)? {
-        output::say_error("The nodes have changed in the meantime: rerun the command. Nothing was changed.");
+        recorder.say_error("The nodes have changed in the meantime: rerun the command. Nothing was changed.");
         return Ok(Health::Degraded);
     }
     // Only a new cluster can still be rolled back to the state before an interrupted run.
     if !matches!(spec.mode, Mode::Create) {
         executor.commit()?;
     }
-    Ok(match run(&executor, spec)? {
-        Health::Fine => report(layout).unwrap_or_else(|error| {
-            output::say_error(&format!(
+    Ok(match run(executor, spec)? {
+        Health::Fine => report(recorder, layout).unwrap_or_else(|error| {
+            recorder.say_error(&format!(
                 "All steps are done, but the status is unknown: {error}. Run `baton status`."
             ));
             Health::Critical
@@ -327,11 +328,11 @@ fn confirm_and_apply(
     })
 }
 
-fn report(layout: &Layout<'_>) -> Result<Health> {
-    let context = ClusterContext::find(None, COMMAND_TIMEOUT)?;
+fn report(recorder: &Recorder, layout: &Layout<'_>) -> Result<Health> {
+    let context = ClusterContext::find(recorder, None, COMMAND_TIMEOUT)?;
     let summary = summary::summarize(&context, &context.overview()?);
     output::say("");
-    health::text::print_as_result(&summary);
+    health::text::print_as_result(recorder, &summary);
     output::say("");
     let mut next = if layout.spec.mode.is_adoption() {
         vec!["Run `baton doctor` to check the rest of this cluster's configuration.".to_owned()]

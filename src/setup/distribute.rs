@@ -89,7 +89,7 @@ fn is_refused(context: &ClusterContext) -> Result<bool> {
     if nodes.contains(&context.own_name)
         && let Some(errors) = provision::rejection(&context.resource.parameters)?
     {
-        restart::options::print_rejection(&context.own_name, &errors);
+        restart::options::print_rejection(&context.recorder, &context.own_name, &errors);
         output::say("Nothing was changed. Correct the files on this node before its server starts again.");
         return Ok(true);
     }

@@ -17,7 +17,6 @@ use crate::error::Result;
 use crate::health::Health;
 use crate::health::model::Problem;
 use crate::operations::consent::Consent;
-use crate::output;
 use crate::platform::systemd;
 use crate::serve;
 use crate::sys::files;
@@ -107,8 +106,12 @@ pub(crate) fn set_alerts(context: &mut ClusterContext, config: &AlertConfig, con
     let session = Session::of_cluster(context, &nodes)?;
     let problems = unable_to_send(&session, &nodes, config);
     if !problems.is_empty() {
-        problems.iter().for_each(Problem::print_as_error);
-        output::say_error("Nothing was changed. Fix these errors and rerun the command.");
+        for problem in &problems {
+            problem.print_as_error(&context.recorder);
+        }
+        context
+            .recorder
+            .say_error("Nothing was changed. Fix these errors and rerun the command.");
         return Ok(Health::Degraded);
     }
     let steps = Vec::from_iter(alerts_step(config, nodes.into_iter()));

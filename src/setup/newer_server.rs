@@ -8,6 +8,7 @@ use crate::health::model::Problem;
 use crate::mysql::admin::provision::{Family, Product};
 use crate::operations::upgrade::checks::Checks;
 use crate::platform::packages::numbers;
+use crate::recorder::Recorder;
 use crate::setup::facts::node::NodeFacts;
 
 #[derive(Default)]
@@ -71,7 +72,10 @@ impl Findings {
 
     fn check_series(&mut self, layout: &Layout<'_>, node: &str, product: Product) -> Result<()> {
         let (major, minor) = product.version.series();
-        let checks = Checks::for_new_node(&ClusterContext::find(None, COMMAND_TIMEOUT)?, (major, minor))?;
+        let checks = Checks::for_new_node(
+            &ClusterContext::find(&Recorder::unread(), None, COMMAND_TIMEOUT)?,
+            (major, minor),
+        )?;
         self.problems.extend(checks.problems);
         if layout.spec.discard_old {
             let text = "a copy from an older series may turn out to be unusable: omit --discard-old";

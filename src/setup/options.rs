@@ -27,6 +27,7 @@ use crate::ocf::env::is_true;
 use crate::operations::consent::Consent;
 use crate::operations::journal::{self, CommandJournal, Intent, Subject, WorkKind};
 use crate::platform::{firewall, sbd};
+use crate::recorder::Recorder;
 use crate::sys::files;
 
 #[derive(clap::Args)]
@@ -118,7 +119,7 @@ impl SetupOptions {
     pub(super) fn spec(&self, cluster: Option<&ClusterContext>, names: &Names) -> Result<ClusterSpec> {
         let mut spec = match (self.adopt, cluster) {
             (true, None) => {
-                let context = ClusterContext::around(COMMAND_TIMEOUT, adoptable_resource)?;
+                let context = ClusterContext::around(&Recorder::unread(), COMMAND_TIMEOUT, adoptable_resource)?;
                 let resource = Box::new(context.resource.clone());
                 let kept = kept_parameters(&context);
                 self.adoption(&context, names, |_| Mode::Adopt { resource, kept })?

@@ -181,7 +181,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, consent: Consent) -> Resu
     for node in &members {
         if has_incomplete_data(context, &session, node)? {
             let fix = format!("Run `baton rebuild {node}` or `baton remove {node}` first");
-            output::say_error(&format!(
+            context.recorder.say_error(&format!(
                 "The data of {node} is incomplete. {fix}. Nothing was changed."
             ));
             return Ok(Health::Degraded);
@@ -194,7 +194,7 @@ pub(crate) fn remove_all(context: &mut ClusterContext, consent: Consent) -> Resu
             "{} has stopped applying the writes of its peer, which would be lost. Follow `baton status` first. Nothing was changed.",
             member.node
         );
-        output::say_error(&text);
+        context.recorder.say_error(&text);
         return Ok(Health::Degraded);
     }
     let addresses = [context.addresses(), readers::addresses(context)].concat();

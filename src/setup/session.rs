@@ -92,7 +92,9 @@ impl Session {
     /// Like [`Session::open`], for members of a running cluster. Prints the problems if it fails.
     pub(crate) fn of_cluster(context: &mut ClusterContext, nodes: &[String]) -> Result<Session> {
         let mut session = Session::open(nodes, &context.own_name).map_err(|problems| {
-            problems.iter().for_each(Problem::print_as_error);
+            for problem in &problems {
+                problem.print_as_error(&context.recorder);
+            }
             Error::State("nothing was changed: fix these errors and rerun the command".to_owned())
         })?;
         // A cluster that was set up by hand may know a node by another name than its host name.

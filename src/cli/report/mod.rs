@@ -74,7 +74,7 @@ pub(super) fn run(context: &ClusterContext, options: &Options) -> Result<Command
     let state = if unreachable_nodes.is_empty() {
         Health::Fine
     } else {
-        output::note_error(&format!(
+        context.recorder.note_error(&format!(
             "The report lacks these nodes: {}.",
             unreachable_nodes.join(", ")
         ));

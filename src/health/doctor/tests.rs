@@ -12,6 +12,7 @@ use crate::cluster::status::{Instance, Status};
 use crate::cluster::votes::Votes;
 use crate::context::ClusterContext;
 use crate::platform::distribution::Distribution;
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 
 /// What crmsh makes of crm-examples/three-nodes.crm.
@@ -79,6 +80,7 @@ fn context(cib: &str, votes: Votes) -> ClusterContext {
         query_timeout: Duration::ZERO,
         attribute_timeout: Duration::ZERO,
         observed_at: 0,
+        recorder: Recorder::unread(),
         configuration,
     }
 }

@@ -64,11 +64,11 @@ pub(super) fn has_moved(location: &Location<'_>, typed: &str, until: &Until) -> 
     if !time::depends_on_now(typed) || record.continuation.contains(&clock::stamp_of(*time)) {
         return Ok(false);
     }
-    output::say_error(&format!(
+    location.recorder.say_error(&format!(
         "'{typed}' now means {}, which is not the moment of the interrupted restore. Nothing was restored.",
         clock::exact(*time)
     ));
-    problem(&record).print_as_error();
+    problem(&record).print_as_error(location.recorder);
     Ok(true)
 }
 

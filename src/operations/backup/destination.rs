@@ -3,7 +3,6 @@
 use super::location::Location;
 use super::{continuation, input, names};
 use crate::cluster::configuration::{Configuration, Resource};
-use crate::context;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::mysql::admin::provision::{self, Packaging};
@@ -16,6 +15,7 @@ use crate::operations::consent::{Consent, end_dry_run};
 use crate::operations::journal::{CommandJournal, Intent, Subject, WorkKind};
 use crate::output::{self, Colour};
 use crate::platform::distribution::Distribution;
+use crate::recorder::Recorder;
 
 /// The administrator's scratch server stays untouched while another one delivers data.
 pub(crate) const SCRATCH_NAMES: [&str; 2] = ["scratch", TRANSFER];
@@ -56,7 +56,7 @@ pub(super) struct Delivery<'a> {
 
 impl Delivery<'_> {
     fn note(&self, scope: &Scope, milestone: &Milestone<'_>) {
-        context::note_change();
+        self.location.recorder.note_change();
         let Milestone::Exchanged(kept) = milestone else {
             let remark = "It was exchanging the tables, so they may be MISSING until it is finished.";
             self.journal.update(|record| record.remark = Some(remark.to_owned()));
@@ -142,10 +142,10 @@ impl Destination {
             return Ok(None);
         }
         say("An earlier restore was interrupted while it exchanged the tables. Its copy is complete and checked.");
-        if let Some(health) = consent.declined("Finish it?")? {
+        if let Some(health) = consent.declined(location.recorder, "Finish it?")? {
             return Ok(Some(health));
         }
-        context::note_change();
+        location.recorder.note_change();
         let line = location
             .interrupted(Subject::LiveData)?
             .map_or(line, |record| record.continuation);
@@ -166,8 +166,8 @@ impl Destination {
                 return journal.end(Err(error)).map(Some);
             }
         };
-        print_problems(&problems);
-        output::say_error(
+        print_problems(location.recorder, &problems);
+        location.recorder.say_error(
             "The earlier restore is finished, and the previous tables are in SCHEMA_before_restore_TIME. Check events and foreign \
              keys yourself. If you meant other data or another moment, run this command again.",
         );
@@ -205,7 +205,7 @@ impl Destination {
                 ));
             }
         }
-        consent.declined("Continue?")
+        consent.declined(location.recorder, "Continue?")
     }
 
     /// Moves the restored data to its destination. The scratch server must have the data, and be stopped.
@@ -216,6 +216,7 @@ impl Destination {
         delivery: &Delivery<'_>,
         on_progress: &dyn Fn(String),
     ) -> Result<Health> {
+        let recorder = delivery.location.recorder;
         if let Destination::Primary(scope) = self {
             let mut primary = Primary::connect_for_large_rows(scratch)?;
             let result = primary.copy_back(scratch, state, scope, on_progress, &|milestone| {
@@ -225,11 +226,11 @@ impl Destination {
                 delivery.journal.note_leftovers();
             }
             let outcome = result?;
-            let health = print_outcome(scope, &outcome);
-            print_descendants(delivery.same_data, &outcome.changed_descendants);
+            let health = print_outcome(recorder, scope, &outcome);
+            print_descendants(recorder, delivery.same_data, &outcome.changed_descendants);
             return Ok(health);
         }
-        context::note_change();
+        recorder.note_change();
         installation(state)?.run(scratch, state, on_progress)?;
         output::say_painted(Colour::Green, "This machine's server is running on the restored data.");
         say(
@@ -290,14 +291,14 @@ fn print_plan(scope: &Scope, survey: &Survey) {
     }
 }
 
-fn print_descendants(same_moment: &str, tables: &[TableName]) {
+fn print_descendants(recorder: &Recorder, same_moment: &str, tables: &[TableName]) {
     if tables.is_empty() {
         return;
     }
     let text = "Check this: tables that cascade from a restored one have changed since that moment, and may still lack rows. \
                 To restore them too:";
     let command = format!("{same_moment} {}", table_options(tables));
-    output::note_error(&format!("{text} {command}"));
+    recorder.note_error(&format!("{text} {command}"));
     output::say_painted(Colour::Yellow, text);
     output::say(&format!("    {command}"));
 }
@@ -312,7 +313,7 @@ pub(super) fn table_options(tables: &[TableName]) -> String {
     options.join(" ")
 }
 
-fn print_outcome(scope: &Scope, outcome: &Outcome) -> Health {
+fn print_outcome(recorder: &Recorder, scope: &Scope, outcome: &Outcome) -> Health {
     let text = format!(
         "Restored {}. Tables: {}. Rows: {}.",
         describe(scope),
@@ -344,7 +345,7 @@ fn print_outcome(scope: &Scope, outcome: &Outcome) -> Health {
             outcome.disabled_events.join(", ")
         ));
     }
-    print_problems(&outcome.problems);
+    print_problems(recorder, &outcome.problems);
     if outcome.problems.is_empty() && outcome.changed_descendants.is_empty() {
         Health::Fine
     } else {
@@ -352,10 +353,10 @@ fn print_outcome(scope: &Scope, outcome: &Outcome) -> Health {
     }
 }
 
-fn print_problems(problems: &[String]) {
+fn print_problems(recorder: &Recorder, problems: &[String]) {
     problems
         .iter()
-        .for_each(|problem| output::say_painted_error(Colour::Yellow, &format!("Check this: {problem}.")));
+        .for_each(|problem| recorder.say_painted_error(Colour::Yellow, &format!("Check this: {problem}.")));
 }
 
 fn say(text: &str) {

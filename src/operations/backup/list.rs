@@ -83,7 +83,9 @@ pub(super) fn run(
         ),
     );
     if changes.is_empty() {
-        output::say_error("Check the name (SCHEMA.TABLE), or look further back with --since TIME.");
+        location
+            .recorder
+            .say_error("Check the name (SCHEMA.TABLE), or look further back with --since TIME.");
         return Ok(CommandResult {
             state: Health::Degraded,
             details,
@@ -150,7 +152,7 @@ fn list_on(
     output::say(&format!("Continuing on {node}."));
     let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
     let listed: Listed = Ticker::during(|| remote.relay(&arguments, SEARCH_TIMEOUT))?;
-    listed.error.inspect(|error| output::note_error(error));
+    listed.error.inspect(|error| location.recorder.note_error(error));
     let details = Details {
         transactions: listed.transactions,
         ..Details::default()

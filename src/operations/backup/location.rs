@@ -15,6 +15,7 @@ use crate::mysql::records::backup_state;
 use crate::mysql::records::work::{self, WorkGuard, WorkKind};
 use crate::operations::journal::{self, CommandJournal, CommandRecord, Intent, Subject};
 use crate::output;
+use crate::recorder::Recorder;
 use crate::remote;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
@@ -44,6 +45,7 @@ pub(crate) struct Options {
 }
 
 pub(super) struct Location<'a> {
+    pub(super) recorder: &'a Recorder,
     pub(super) options: &'a Options,
     pub(super) context: Option<ClusterContext>,
     pub(super) directory: PathBuf,
@@ -53,7 +55,11 @@ pub(super) struct Location<'a> {
 }
 
 impl<'a> Location<'a> {
-    pub(super) fn find(context: Result<ClusterContext>, options: &'a Options) -> Result<Location<'a>> {
+    pub(super) fn find(
+        recorder: &'a Recorder,
+        context: Result<ClusterContext>,
+        options: &'a Options,
+    ) -> Result<Location<'a>> {
         let (context, directory) = match (context, &options.from) {
             (context, Some(from)) => (context.ok(), from.clone()),
             (Ok(context), None) => {
@@ -73,6 +79,7 @@ impl<'a> Location<'a> {
         Ok(Location {
             is_live: settings.is_some_and(|settings| settings.directory == directory),
             _retention: archive::suspend_retention()?,
+            recorder,
             options,
             context,
             directory,
@@ -213,7 +220,8 @@ impl<'a> Location<'a> {
     pub(super) fn continue_on(&self, node: &str, mut arguments: Vec<String>) -> Result<Health> {
         output::say(&format!("Continuing on {node}."));
         arguments.extend(self.remote_arguments());
-        remote::interactive(node, &arguments.iter().map(String::as_str).collect::<Vec<_>>())
+        let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
+        remote::interactive(self.recorder, node, &arguments)
     }
 
     /// The options for a command on another node. They keep that node from forwarding the command again.

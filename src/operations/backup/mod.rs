@@ -27,6 +27,7 @@ use crate::mysql::backup::{BackupSettings, take};
 use crate::mysql::records::backup_state;
 use crate::operations::consent::Consent;
 use crate::operations::outcome::ChangeReport;
+use crate::recorder::Recorder;
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -60,6 +61,7 @@ pub(crate) enum Command {
 }
 
 pub(crate) fn run(
+    recorder: &Recorder,
     context: Result<ClusterContext>,
     command: Option<&Command>,
     from: Option<&Path>,
@@ -86,10 +88,10 @@ pub(crate) fn run(
             }
             request::run(&mut context, settings, None)
         }
-        Some(Command::Test { options, .. }) => verify::run(context, options),
+        Some(Command::Test { options, .. }) => verify::run(recorder, context, options),
         Some(Command::Off(consent)) => settings::turn_off(&context?, *consent),
         Some(Command::Take) => take_here(&context?).map(|()| Health::Fine),
-        Some(Command::TestRestore) => verify::scheduled(context?).map(|()| Health::Fine),
+        Some(Command::TestRestore) => verify::scheduled(recorder, context?).map(|()| Health::Fine),
     }
 }
 

@@ -3,7 +3,7 @@
 use super::destination::{SCRATCH_NAMES, TRANSFER};
 use super::location::Location;
 use super::{continuation, source};
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
 use crate::health::commands::problem;
@@ -20,7 +20,7 @@ pub(super) fn run(location: &Location<'_>, consent: Consent) -> Result<Health> {
         && cleanup.contains(" --into ")
         && location.is_default()
     {
-        output::say_error(&format!(
+        location.recorder.say_error(&format!(
             "The interrupted restore has its data in another directory. Nothing was deleted. Run: {}",
             output::printable(cleanup)
         ));
@@ -33,7 +33,7 @@ pub(super) fn run(location: &Location<'_>, consent: Consent) -> Result<Health> {
             "This cleans up after an interrupted restore, and also deletes the scratch server in {}.",
             scratch.directory.display()
         ));
-        if let Some(health) = consent.declined("Continue?")? {
+        if let Some(health) = consent.declined(location.recorder, "Continue?")? {
             return Ok(health);
         }
     }
@@ -51,7 +51,7 @@ pub(super) fn run(location: &Location<'_>, consent: Consent) -> Result<Health> {
     match (interrupted, primary) {
         (Some(_), Some(primary)) if primary != location.node() => return location.continue_on(&primary, arguments),
         (Some(_), None) => {
-            output::say_error(
+            location.recorder.say_error(
                 "An interrupted restore may have left schemas, and there is no primary to drop them: see baton status.",
             );
             return Ok(Health::Degraded);
@@ -64,7 +64,9 @@ pub(super) fn run(location: &Location<'_>, consent: Consent) -> Result<Health> {
     if let Some(node) = source::node_with_scratch(location)? {
         return location.continue_on(&node, arguments);
     }
-    output::say_error("No scratch server was found. Run this on the node of the restore, with its --into.");
+    location
+        .recorder
+        .say_error("No scratch server was found. Run this on the node of the restore, with its --into.");
     Ok(Health::Degraded)
 }
 
@@ -82,10 +84,10 @@ fn remove_from_primary(
             primary.finish_swap(&|| {})?;
         }
     } else if primary.has_unfinished_swap()? {
-        output::say_error(
+        location.recorder.say_error(
             "A restore has stopped while it exchanged the tables, so it must be finished: run it again. Nothing was deleted.",
         );
-        record.inspect(|record| problem(record).print_as_error());
+        record.inspect(|record| problem(record).print_as_error(location.recorder));
         return Ok(None);
     }
     let schemas = primary.leftovers()?;
@@ -93,7 +95,7 @@ fn remove_from_primary(
         say_deleted(&format!("the temporary schema {}", output::printable(schema)), consent);
     }
     if !schemas.is_empty() && !consent.dry_run {
-        context::note_change();
+        location.recorder.note_change();
         primary.drop_leftovers()?;
     }
     if let Some(record) = record {
@@ -112,7 +114,7 @@ fn remove_scratch_servers(location: &Location<'_>, consent: Consent) -> Result<b
         }
         let _lock = scratch.lock()?;
         if !consent.dry_run {
-            context::note_change();
+            location.recorder.note_change();
             Ticker::during(|| scratch.clear())?;
         }
         say_deleted(
@@ -130,7 +132,7 @@ fn remove_scratch_servers(location: &Location<'_>, consent: Consent) -> Result<b
 
 fn delete_record(location: &Location<'_>, record: &CommandRecord, consent: Consent) -> Result<()> {
     if let Some(context) = location.context.as_ref().filter(|_| !consent.dry_run) {
-        context::note_change();
+        location.recorder.note_change();
         journal::delete(context, record)?;
     }
     say_deleted("the record of the interrupted restore", consent);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::show;
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
 use crate::health::backups::{self, Reports};
@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) fn is_refused(context: &ClusterContext) -> bool {
     if context.resource.is_disabled() {
         let text = "A backup needs a running server, and the database is stopped. To start it:";
-        Problem::everywhere(text, Some("baton start".to_owned())).print_as_error();
+        Problem::everywhere(text, Some("baton start".to_owned())).print_as_error(&context.recorder);
     }
     context.resource.is_disabled()
 }
@@ -33,14 +33,14 @@ pub(super) fn run(
     fallback: Option<BackupSettings>,
 ) -> Result<Health> {
     settings.request += 1;
-    context::note_change();
+    context.recorder.note_change();
     backup_state::store_settings(&context.tools, &context.resource.id, &settings)?;
     output::say("Taking a backup. If you interrupt this command, the backup continues.");
     let reports = await_backup(context, settings.request, fallback.is_some())?;
     let node = taken_by(&reports, settings.request);
     match node {
         Some(node) => output::say_painted(Colour::Green, &format!("The backup on {node} is complete.")),
-        None => output::say_painted_error(Colour::Red, "No backup was taken."),
+        None => context.recorder.say_painted_error(Colour::Red, "No backup was taken."),
     }
     let published = BackupReports {
         by_node: reports.clone(),

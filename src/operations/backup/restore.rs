@@ -5,7 +5,7 @@ use super::location::{self, Location, quoted};
 use super::narration::{announce, describe_moment, print_replayed, warnings};
 use super::source::{self, refuse};
 use super::{continuation, input, list, removal, time};
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::obstacles::Action;
@@ -18,6 +18,7 @@ use crate::mysql::records::work::WorkKind;
 use crate::operations::consent::{Consent, end_dry_run};
 use crate::operations::outcome::CommandResult;
 use crate::output::{self, Colour, Ticker};
+use crate::recorder::Recorder;
 
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("task").args(["until", "list", "remove", "continues"]).required(true).multiple(true))]
@@ -61,9 +62,9 @@ impl Options {
     }
 }
 
-pub(crate) fn run(context: Result<ClusterContext>, options: &Options) -> Result<CommandResult> {
+pub(crate) fn run(recorder: &Recorder, context: Result<ClusterContext>, options: &Options) -> Result<CommandResult> {
     let until = options.until.as_deref().map(input::until).transpose()?;
-    let location = &Location::find(context, &options.location)?;
+    let location = &Location::find(recorder, context, &options.location)?;
     if let Some(table) = &options.list {
         let since = options.since.as_deref().map(time::parse).transpose()?;
         return list::run(location, table, since, until.as_ref());
@@ -131,7 +132,7 @@ impl Restore<'_> {
             && matches!(self.destination, Destination::Primary(_))
             && let Some(reason) = source::await_backfill(location, until)?
         {
-            return refuse(&reason);
+            return refuse(location.recorder, &reason);
         }
         let (archives, shortfall) = Ticker::during(|| location.archives())?;
         let periods = match &existing {
@@ -146,11 +147,14 @@ impl Restore<'_> {
             return location.continue_on(&node, options.arguments(Some(until)));
         }
         let Some(period) = chosen else {
-            return refuse(&source::unreachable(location, &archives, &periods, until));
+            return refuse(
+                location.recorder,
+                &source::unreachable(location, &archives, &periods, until),
+            );
         };
         let goal = self.goal(period, until)?;
         if let Some(reason) = self.obstacle(period, &goal)? {
-            return refuse(&reason);
+            return refuse(location.recorder, &reason);
         }
         if !options.continues {
             self.scratch.require_usable(period.backup)?;
@@ -186,7 +190,7 @@ impl Restore<'_> {
         let mut result = self.carry_out(period, &goal, until, &delivery);
         if let Ok(health) = &mut result {
             for text in &warnings {
-                output::say_painted_error(Colour::Yellow, text);
+                self.location.recorder.say_painted_error(Colour::Yellow, text);
                 *health = Health::Degraded.max(*health);
             }
         }
@@ -267,7 +271,9 @@ impl Restore<'_> {
         let delivered = self.destination.deliver(scratch, &state, delivery, on_progress);
         scratch.clear()?;
         if matches!(self.destination, Destination::NewServer) && !replayed.stand_ins.is_empty() {
-            output::note_error("Some tables are stand-ins for FEDERATED, Spider or CONNECT tables.");
+            self.location
+                .recorder
+                .note_error("Some tables are stand-ins for FEDERATED, Spider or CONNECT tables.");
             return delivered.map(|health| health.max(Health::Degraded));
         }
         delivered
@@ -285,7 +291,7 @@ impl Restore<'_> {
     }
 
     fn serve(&self, state: &Backup) -> Result<()> {
-        context::note_change();
+        self.location.recorder.note_change();
         self.scratch.serve(state)?;
         let node = self.location.node();
         let file = quoted(&self.scratch.client_file());
@@ -312,7 +318,9 @@ impl Restore<'_> {
         options.extend(self.options.destination.arguments());
         let command = format!("    {}", self.location.command_line(&options));
         output::say("");
-        output::say_painted_error(Colour::Red, &format!("The restore is incomplete: {failure}"));
+        self.location
+            .recorder
+            .say_painted_error(Colour::Red, &format!("The restore is incomplete: {failure}"));
         output::say(&format!(
             "To go on after fixing the cause, in the data or with --server-option:\n{command}"
         ));

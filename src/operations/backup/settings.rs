@@ -50,7 +50,7 @@ pub(super) fn set_up(context: &mut ClusterContext, options: &Options) -> Result<
     }
     take::require_outside_data(&context.resource, &options.directory)?;
     if let Err(error) = directory::create_passage(directory::nearest_existing(&options.directory)) {
-        output::say_error(&format!("Nothing was changed: {error}"));
+        context.recorder.say_error(&format!("Nothing was changed: {error}"));
         return Ok(Health::Degraded);
     }
     let previous = backup_state::settings(&context.configuration, &context.resource.id).unwrap_or_else(|error| {
@@ -73,11 +73,11 @@ pub(super) fn set_up(context: &mut ClusterContext, options: &Options) -> Result<
     if options.consent.dry_run {
         return Ok(end_dry_run());
     }
-    if !losses.is_empty() && !output::confirm("Continue?", options.consent.yes)? {
+    if !losses.is_empty() && !context.recorder.confirm("Continue?", options.consent.yes)? {
         return Ok(Health::Degraded);
     }
     if let Err(error) = directory::create_passage(&options.directory) {
-        output::say_error(&format!("Nothing was changed: {error}"));
+        context.recorder.say_error(&format!("Nothing was changed: {error}"));
         return Ok(Health::Degraded);
     }
     let fallback = previous.filter(|previous| previous.directory != options.directory);
@@ -165,7 +165,7 @@ pub(super) fn turn_off(context: &ClusterContext, consent: Consent) -> Result<Hea
         ),
     );
     output::say(&format!("    {}", output::printable(&setup_command(&settings))));
-    if let Some(health) = consent.declined("Stop the backups?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Stop the backups?")? {
         return Ok(health);
     }
     let name = keys::BACKUP_SETTINGS.name(&context.resource.id);

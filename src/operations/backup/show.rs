@@ -203,7 +203,7 @@ pub(super) fn print_problems(context: &ClusterContext, reports: &BackupReports) 
     let problems = problems(context, reports);
     for problem in &problems {
         output::say("");
-        problem.print_as_error();
+        problem.print_as_error(&context.recorder);
     }
     if problems.is_empty() {
         Health::Fine

@@ -10,6 +10,7 @@ use crate::mysql::backup::BackupReport;
 use crate::mysql::backup::archive::{self, Archive};
 use crate::mysql::backup::plan::{self, Period, Until};
 use crate::output::{self, Ticker};
+use crate::recorder::Recorder;
 use crate::sys::clock;
 use crate::sys::deadline::Deadline;
 
@@ -117,8 +118,8 @@ fn is_current(archives: &[Archive], period: &Period<'_>) -> bool {
     !chains.any(|first| first.since > period.until())
 }
 
-pub(super) fn refuse(reason: &str) -> Result<Health> {
-    output::say_error(&format!("{reason} Nothing was restored."));
+pub(super) fn refuse(recorder: &Recorder, reason: &str) -> Result<Health> {
+    recorder.say_error(&format!("{reason} Nothing was restored."));
     Ok(Health::Degraded)
 }
 

@@ -13,6 +13,7 @@ use crate::mysql::backup::scratch::Scratch;
 use crate::mysql::backup::{Position, Verification};
 use crate::mysql::records::work::WorkKind;
 use crate::output::{self, Colour, Ticker};
+use crate::recorder::Recorder;
 use crate::sys::clock;
 
 /// The name of the scheduled verification's scratch directory.
@@ -32,8 +33,8 @@ enum Verdict {
     },
 }
 
-pub(super) fn run(context: Result<ClusterContext>, options: &location::Options) -> Result<Health> {
-    let location = &Location::find(context, options)?;
+pub(super) fn run(recorder: &Recorder, context: Result<ClusterContext>, options: &location::Options) -> Result<Health> {
+    let location = &Location::find(recorder, context, options)?;
     let (archives, shortfall) = Ticker::during(|| location.archives())?;
     let periods = source::periods(location, &archives);
     let newest = source::choose(&archives, &periods[periods.len().saturating_sub(1)..], &Until::Latest);
@@ -41,7 +42,10 @@ pub(super) fn run(context: Result<ClusterContext>, options: &location::Options) 
         return location.continue_on(&node, vec!["backup".to_owned(), "verify".to_owned()]);
     }
     let Some(period) = newest else {
-        return refuse(&source::unreachable(location, &archives, &periods, &Until::Latest));
+        return refuse(
+            recorder,
+            &source::unreachable(location, &archives, &periods, &Until::Latest),
+        );
     };
     output::say(&format!(
         "Verifying the backup of {}.",
@@ -59,21 +63,21 @@ pub(super) fn run(context: Result<ClusterContext>, options: &location::Options) 
             let Some(shortfall) = shortfall else {
                 return Ok(Health::Fine);
             };
-            output::say_painted_error(Colour::Yellow, &shortfall);
+            recorder.say_painted_error(Colour::Yellow, &shortfall);
             return Ok(Health::Degraded);
         }
         Ok(Verdict::Bad { error, .. }) => format!("The verification failed: {error}"),
         Err(error) => format!("The verification could not be completed: {error}"),
     };
-    output::say_painted_error(Colour::Red, &failure);
+    recorder.say_painted_error(Colour::Red, &failure);
     Ok(Health::Critical)
 }
 
 /// Runs the scheduled test restore. Returns an error only if the test cannot reach a verdict.
-pub(super) fn scheduled(context: ClusterContext) -> Result<()> {
+pub(super) fn scheduled(recorder: &Recorder, context: ClusterContext) -> Result<()> {
     let options = location::Options::default();
     let name = scratch_name(&context.resource.id);
-    let location = &Location::find(Ok(context), &options)?;
+    let location = &Location::find(recorder, Ok(context), &options)?;
     let (mut archives, _) = location.archives()?;
     archives.retain(|archive| archive.root.ends_with(location.node()));
     let verified_at = archives.first().and_then(Archive::verified_at);

@@ -163,13 +163,13 @@ fn change(context: &mut ClusterContext, edits: &Edits, consent: Consent) -> Resu
         check::on_all_nodes(context, edits, &mut verdict)?;
     }
     for text in &verdict.refusals {
-        output::say_error(text);
+        context.recorder.say_error(text);
     }
     for text in &verdict.warnings {
         output::say_wrapped("", text);
     }
     if !verdict.refusals.is_empty() {
-        output::say_error("Nothing was changed.");
+        context.recorder.say_error("Nothing was changed.");
         return Ok(result(Health::Degraded));
     }
     if needs_restart {
@@ -183,7 +183,7 @@ fn change(context: &mut ClusterContext, edits: &Edits, consent: Consent) -> Resu
         return Ok(result(end_dry_run()));
     }
     if !verdict.warnings.is_empty()
-        && let Some(health) = consent.declined("Continue?")?
+        && let Some(health) = consent.declined(&context.recorder, "Continue?")?
     {
         return Ok(result(health));
     }

@@ -8,7 +8,7 @@ use super::plan::{Plan, Request, Trigger};
 use crate::cluster::admin::Standby;
 use crate::cluster::configuration::{Configuration, discarded_attribute};
 use crate::cluster::topology::Topology;
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::keys;
 use crate::mysql::admin::damage;
@@ -80,7 +80,7 @@ pub(crate) fn execute(
 
 fn take_out_of_service(context: &mut ClusterContext, trigger: &Trigger, donor: &str) -> Result<()> {
     let node = &context.own_name.clone();
-    context::note_change();
+    context.recorder.note_change();
     if let Trigger::SelfHealing { cause, .. } = trigger {
         files::replace(&marker(context), cause.as_bytes())?;
         return pause_as(context, node, Standby::UntilShutdown);

@@ -13,12 +13,13 @@ pub(crate) use self::plan::{Request, Trigger, plan};
 use super::Answer;
 use super::journal::{CommandJournal, Intent, Subject, WorkKind};
 use super::standby::resume;
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
 use crate::mysql::rebuild::{self, OldData};
 use crate::operations::consent::{Consent, end_dry_run};
 use crate::output;
+use crate::recorder::Recorder;
 use crate::remote;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::{self, Lock};
@@ -103,7 +104,7 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
         arguments.extend(options.for_setup.then_some("--for-setup"));
         arguments.extend(max_rate.as_deref());
         arguments.extend(options.cancel.then_some("--cancel"));
-        return remote::interactive(node, &arguments);
+        return remote::interactive(&context.recorder, node, &arguments);
     }
     if options.cancel {
         return cancel(context, options.consent);
@@ -111,7 +112,7 @@ pub(crate) fn run(context: &mut ClusterContext, options: &Options) -> Result<Hea
     match rebuild(context, options) {
         // Prints the error on stdout, because the stderr of an automatic rebuild is not read.
         Err(error) if options.automatic => {
-            output::say_error(&error.to_string());
+            context.recorder.say_error(&error.to_string());
             Ok(Health::Critical)
         }
         done => done,
@@ -134,16 +135,19 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     let node = options.node.as_str();
     let mut request = options.request();
     let Some(_lock) = lock_after_examination(context)? else {
-        return refuse(&format!("{node} is being rebuilt already: see baton status"));
+        return refuse(
+            &context.recorder,
+            &format!("{node} is being rebuilt already: see baton status"),
+        );
     };
     context.settle()?;
     let confirmed = match plan(context, &request)? {
         Answer::Yes(plan) => plan,
-        Answer::No(reason) => return list_kept(context, node).and(refuse(&reason)),
+        Answer::No(reason) => return list_kept(context, node).and(refuse(&context.recorder, &reason)),
     };
     describe(node, &confirmed, request.old);
     context.name_others(&[node.to_owned()]);
-    if let Some(health) = options.consent.declined("Continue?")? {
+    if let Some(health) = options.consent.declined(&context.recorder, "Continue?")? {
         return Ok(health);
     }
     // Plans again, because the confirmation may have taken a long time. Keeps the announced donor, even if a better one has appeared.
@@ -152,9 +156,17 @@ fn rebuild(context: &mut ClusterContext, options: &Options) -> Result<Health> {
     let plan = match plan(context, &request)? {
         Answer::Yes(plan) if plan.is_covered_by(&confirmed, request.old) => plan,
         Answer::Yes(_) => {
-            return refuse("The cluster state has changed in the meantime: check it and rerun the command");
+            return refuse(
+                &context.recorder,
+                "The cluster state has changed in the meantime: check it and rerun the command",
+            );
         }
-        Answer::No(reason) => return refuse(&format!("The cluster state has changed in the meantime: {reason}")),
+        Answer::No(reason) => {
+            return refuse(
+                &context.recorder,
+                &format!("The cluster state has changed in the meantime: {reason}"),
+            );
+        }
     };
     let journal = if options.automatic || options.for_setup {
         CommandJournal::unrecorded()
@@ -178,7 +190,7 @@ fn carry_out(context: &mut ClusterContext, request: &Request, plan: &Plan, journ
         } else {
             format!("{node} stays in standby and will not be promoted. To retry: baton rebuild {node}")
         };
-        output::say_error(&format!("{error}. {next}"));
+        context.recorder.say_error(&format!("{error}. {next}"));
         return Ok(Health::Critical);
     }
     journal.update(|record| {
@@ -209,13 +221,13 @@ pub(crate) fn remove_abandoned_copy(context: &ClusterContext) -> Result<()> {
 fn cancel(context: &ClusterContext, consent: Consent) -> Result<Health> {
     let node = &context.own_name;
     if try_lock(context)?.is_some() {
-        return refuse(&format!("No rebuild of {node} is running"));
+        return refuse(&context.recorder, &format!("No rebuild of {node} is running"));
     }
     if consent.dry_run {
         output::say(&format!("The running rebuild of {node} would be canceled."));
         return Ok(end_dry_run());
     }
-    context::note_change();
+    context.recorder.note_change();
     Journal::update(context, |journal| journal.was_canceled = true)?;
     files::replace(&execute::cancel_file(context), b"")?;
     output::say(&format!(
@@ -262,7 +274,7 @@ fn describe(node: &str, plan: &Plan, old: OldData) {
     }
 }
 
-fn refuse(reason: &str) -> Result<Health> {
-    output::say_error(&format!("{reason}. Nothing was changed."));
+fn refuse(recorder: &Recorder, reason: &str) -> Result<Health> {
+    recorder.say_error(&format!("{reason}. Nothing was changed."));
     Ok(Health::Degraded)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::topology::Topology;
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::health::model::{Problem, ProblemKind};
@@ -38,7 +38,9 @@ pub(crate) fn run(context: &ClusterContext, winner: Option<&str>, consent: Conse
     conflicts.retain(|problem| problem.kind == ProblemKind::Conflict);
     let Some(winner) = winner else {
         conflicts.iter().for_each(Problem::print);
-        output::say_error("Name the node whose rows are kept: baton repair --keep NODE. Nothing was changed.");
+        context
+            .recorder
+            .say_error("Name the node whose rows are kept: baton repair --keep NODE. Nothing was changed.");
         return Ok(Health::Degraded);
     };
     for conflict in conflicts {
@@ -53,13 +55,13 @@ pub(crate) fn run(context: &ClusterContext, winner: Option<&str>, consent: Conse
     output::say_wrapped("", &text);
     let nodes = connect(context, winner)?;
     let roles = context.roles()?;
-    if let Some(health) = consent.declined("Continue?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Continue?")? {
         return Ok(health);
     }
     if !consent.yes && !context.still_has(&roles)? {
         return Ok(Health::Degraded);
     }
-    context::note_change();
+    context.recorder.note_change();
     resolve_all(context, &nodes, winner)
 }
 
@@ -105,12 +107,12 @@ fn resolve_all(context: &ClusterContext, nodes: &[Node], winner: &str) -> Result
             }
             Reply::Failed(why) => (format!("{why}. To continue:"), format!("baton repair --keep {winner}")),
         };
-        Problem::on(&node.name, why, Some(next)).print_as_error();
+        Problem::on(&node.name, why, Some(next)).print_as_error(&context.recorder);
         return Ok(Health::Critical);
     }
-    output::say_error(
-        "New conflicts keep appearing. Send the writes to these rows to one node, then repeat the command.",
-    );
+    context
+        .recorder
+        .say_error("New conflicts keep appearing. Send the writes to these rows to one node, then repeat the command.");
     Ok(Health::Critical)
 }
 

@@ -3,13 +3,14 @@
 pub(crate) mod conflict;
 mod state;
 
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
 use crate::health::model::Problem;
 use crate::mysql::admin::repair::{Conflict, Errant, Keep, Place, Refusal, Replica};
 use crate::operations::consent::{Consent, end_dry_run};
 use crate::output::{self, Colour};
+use crate::recorder::Recorder;
 use crate::remote;
 
 /// A replica with more conflicting rows must be rebuilt.
@@ -23,23 +24,23 @@ pub(crate) fn run(context: &ClusterContext, node: &str, consent: Consent) -> Res
         let id = &context.resource.id;
         let mut arguments = vec!["repair", node, "--resource", id];
         arguments.extend(consent.arguments());
-        return remote::interactive(node, &arguments);
+        return remote::interactive(&context.recorder, node, &arguments);
     }
     if let Some(health) = state::run(context, consent)? {
         return Ok(health);
     }
     let replica = Replica::open(&context.resource, node)?;
     if let Some(errant) = replica.harmless_errant()? {
-        return remove_errant(&replica, node, &errant, consent);
+        return remove_errant(&context.recorder, &replica, node, &errant, consent);
     }
     let mut replaced = Vec::new();
     let result = replace_rows(&replica, context, consent, &mut replaced);
     if !replaced.is_empty() {
-        context::note_change();
+        context.recorder.note_change();
     }
     match result {
         Err(error) if !replaced.is_empty() => {
-            output::say_error(&format!("{error}."));
+            context.recorder.say_error(&format!("{error}."));
             output::say(&format!("To continue:\n    baton repair {node}"));
             Ok(Health::Critical)
         }
@@ -47,7 +48,13 @@ pub(crate) fn run(context: &ClusterContext, node: &str, consent: Consent) -> Res
     }
 }
 
-fn remove_errant(replica: &Replica, node: &str, errant: &Errant, consent: Consent) -> Result<Health> {
+fn remove_errant(
+    recorder: &Recorder,
+    replica: &Replica,
+    node: &str,
+    errant: &Errant,
+    consent: Consent,
+) -> Result<Health> {
     output::say(&format!(
         "{node} has errant transactions that changed no rows ({}):",
         errant.count()
@@ -60,19 +67,19 @@ fn remove_errant(replica: &Replica, node: &str, errant: &Errant, consent: Consen
         "",
         &format!("To remove their GTIDs, {node} starts a new binary log. The old files are kept."),
     );
-    if let Some(health) = consent.declined("Remove them?")? {
+    if let Some(health) = consent.declined(recorder, "Remove them?")? {
         return Ok(health);
     }
-    context::note_change();
+    recorder.note_change();
     let Some(kept) = replica.remove_errant(errant, Keep::Forever)? else {
-        return Ok(changed_meanwhile(node));
+        return Ok(changed_meanwhile(recorder, node));
     };
     output::say(&format!(
         "Delete the old binary log when you no longer need it:\n    {kept}"
     ));
     replica.await_applier()?;
     if let Some(error) = replica.applier_error()? {
-        output::say_error(&format!(
+        recorder.say_error(&format!(
             "The errant transactions are removed, but the applier reports: {error}"
         ));
         output::say(&format!("    baton repair {node}"));
@@ -96,8 +103,8 @@ fn warn_of_memory_tables(replica: &Replica, text: &str) -> Result<()> {
     Ok(())
 }
 
-fn changed_meanwhile(node: &str) -> Health {
-    output::say_error(&format!(
+fn changed_meanwhile(recorder: &Recorder, node: &str) -> Health {
+    recorder.say_error(&format!(
         "{node} was repaired, promoted or changed in the meantime, so this step was not carried out."
     ));
     output::say("    baton status");
@@ -128,7 +135,7 @@ fn replace_rows(
             if replaced.is_empty() {
                 describe_replacement(replica, node);
             }
-            if let Some(health) = consent.declined("Replace it?")? {
+            if let Some(health) = consent.declined(&context.recorder, "Replace it?")? {
                 return Ok(health);
             }
             consent = Consent::given();
@@ -140,7 +147,7 @@ fn replace_rows(
             return Ok(end_dry_run());
         }
         let Some(place) = replica.remove(&conflict)? else {
-            return Ok(changed_meanwhile(node));
+            return Ok(changed_meanwhile(&context.recorder, node));
         };
         output::say_wrapped("", &format!("Replaced {conflict}. {node} is catching up."));
         replaced.push((conflict, place));
@@ -195,7 +202,7 @@ fn describe_replacement(replica: &Replica, node: &str) {
 fn refuse(replica: &Replica, context: &ClusterContext, refusal: &Refusal, replaced: usize) -> Result<Health> {
     let node = &context.own_name;
     let (Refusal::Rebuild(why) | Refusal::First(why)) = refusal;
-    Problem::on(node, why, None).print_as_error();
+    Problem::on(node, why, None).print_as_error(&context.recorder);
     warn_of_memory_tables(replica, why)?;
     if context.cluster.is_ok() && context.primary().is_none() {
         output::say(
@@ -205,7 +212,7 @@ fn refuse(replica: &Replica, context: &ClusterContext, refusal: &Refusal, replac
         output::say(&format!("The node must be rebuilt:\n    baton rebuild {node}"));
     }
     if replaced == 0 {
-        output::say_error("Nothing was changed.");
+        context.recorder.say_error("Nothing was changed.");
         return Ok(Health::Degraded);
     }
     Ok(Health::Critical)

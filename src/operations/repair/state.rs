@@ -1,6 +1,6 @@
 //! The part of `baton repair NODE` that replaces unreadable state.
 
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::Result;
 use crate::health::Health;
 use crate::mysql::admin::repair::state::{self, Fix};
@@ -16,10 +16,10 @@ pub(crate) fn run(context: &ClusterContext, consent: Consent) -> Result<Option<H
     for (problem, fix) in &plan {
         output::say_wrapped("", &format!("{problem}. {}", effect(fix)));
     }
-    if let Some(health) = consent.declined("Save the unreadable content and replace it?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Save the unreadable content and replace it?")? {
         return Ok(Some(health));
     }
-    context::note_change();
+    context.recorder.note_change();
     for (_, fix) in &plan {
         if let Some(backup) = state::apply(&context.resource, &context.own_name, fix)? {
             output::say(&format!("Saved as {}", backup.display()));

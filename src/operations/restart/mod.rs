@@ -25,7 +25,7 @@ pub(crate) fn restart(context: &mut ClusterContext, wanted: &[String], consent: 
     // The node that an interrupted restart has left in standby.
     let stopped = match journal::earlier(context, Subject::Restart)? {
         Earlier::Running(record) => {
-            output::say_error(&format!(
+            context.recorder.say_error(&format!(
                 "Another restart is running on {}. Nothing was changed.",
                 record.node
             ));
@@ -39,7 +39,7 @@ pub(crate) fn restart(context: &mut ClusterContext, wanted: &[String], consent: 
     nodes.retain(|node| stopped.as_ref() != Some(node));
     let mut health = Health::Fine;
     for node in nodes.iter().filter(|node| context.is_paused(node)) {
-        output::say_error(&format!(
+        context.recorder.say_error(&format!(
             "{node} is in standby and will stay there: baton unstandby {node}"
         ));
         health = Health::Degraded;
@@ -64,7 +64,7 @@ pub(crate) fn restart(context: &mut ClusterContext, wanted: &[String], consent: 
         return Ok(Health::Degraded);
     };
     describe(context, &nodes, stopped.as_deref())?;
-    if let Some(declined) = consent.declined("Continue?")? {
+    if let Some(declined) = consent.declined(&context.recorder, "Continue?")? {
         return Ok(declined.max(health));
     }
     let all: Vec<_> = stopped.iter().chain(&nodes).cloned().collect();
@@ -100,7 +100,7 @@ pub(crate) fn is_refused(context: &ClusterContext, nodes: &[String], stopped: Op
         .member(last)
         .is_some_and(|member| member.notices.replaced_binary.is_some());
     if upgrade::point_of_no_return(context, &overview, last).is_some() && !has_new_binary {
-        output::say_error(&format!(
+        context.recorder.say_error(&format!(
             "A restart of {last} would make a server of a newer series the primary, which cannot be undone: see `baton \
              upgrade`. Nothing was changed."
         ));
@@ -170,10 +170,12 @@ fn restart_in_turn(
             restart_server(context, node)
         };
         if let Err(error) = &restarted {
-            output::say_error(&error.to_string());
+            context.recorder.say_error(&error.to_string());
         }
         if !matches!(restarted, Ok(Health::Fine)) {
-            output::say_error(&format!("Stopped at {node}: the remaining servers were not restarted."));
+            context
+                .recorder
+                .say_error(&format!("Stopped at {node}: the remaining servers were not restarted."));
             if context.is_paused(node) {
                 output::say(&format!("{node} is still in standby: baton unstandby {node}"));
             }

@@ -9,6 +9,7 @@ use crate::health::model::Problem;
 use crate::mysql::admin::{options, provision};
 use crate::operations::recheck::SETTLE;
 use crate::output;
+use crate::recorder::Recorder;
 use crate::remote::Node;
 use crate::sys::parallel::at_once;
 
@@ -34,7 +35,7 @@ pub(super) fn check_directly(context: &ClusterContext, nodes: &[String]) -> Opti
         match answer {
             Ok(None) => {}
             Ok(Some(errors)) => {
-                print_rejection(&node, &errors);
+                print_rejection(&context.recorder, &node, &errors);
                 are_valid = false;
             }
             Err(_) => {
@@ -64,7 +65,7 @@ pub(super) fn check_through_agents(context: &ClusterContext, nodes: &[String]) -
         match options::ask(&context.resource, &context.own_name, node, || context.probe(node)) {
             Ok(None) => {}
             Ok(Some(errors)) => {
-                print_rejection(node, &errors);
+                print_rejection(&context.recorder, node, &errors);
                 are_valid = false;
             }
             Err(error) => output::say_wrapped("", &format!("The configuration of {node} was not checked: {error}")),
@@ -78,7 +79,7 @@ pub(super) fn check_through_agents(context: &ClusterContext, nodes: &[String]) -
     are_valid
 }
 
-pub(crate) fn print_rejection(node: &str, errors: &str) {
+pub(crate) fn print_rejection(recorder: &Recorder, node: &str, errors: &str) {
     let text = format!("the server will not work after a restart with its current configuration: {errors}");
-    Problem::on(node, text, None).print_as_error();
+    Problem::on(node, text, None).print_as_error(recorder);
 }

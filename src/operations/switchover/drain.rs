@@ -16,7 +16,7 @@ use super::raise_score;
 use crate::cluster::admin::Standby;
 use crate::cluster::configuration::{Configuration, Resource};
 use crate::cluster::topology::Topology;
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result, seconds};
 use crate::floating_ip::{self, Relay};
 use crate::health::Health;
@@ -55,7 +55,7 @@ pub(crate) struct Drained {
 
 /// Drains `from`, and requests the move to `to`. Prints what clients lose. Without a result, the move may not have been requested.
 pub(crate) fn run(context: &mut ClusterContext, from: &str, to: &str) -> Option<Drained> {
-    context::note_change();
+    context.recorder.note_change();
     let drained = on_node(context, from, to);
     match &drained {
         Ok(Drained { interrupted: 0, .. }) => {}

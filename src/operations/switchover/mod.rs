@@ -18,7 +18,7 @@ use crate::context::ClusterContext;
 use crate::error::{Result, seconds};
 use crate::health::Health;
 use crate::health::failover::targets;
-use crate::health::model::{Problem, Summary};
+use crate::health::model::Summary;
 use crate::health::obstacles::{Action, Facts, OldPrimary, successor, without_writable_primary};
 use crate::health::summary::summarize;
 use crate::mysql::admin::overview::{FailedAction, Overview};
@@ -53,14 +53,16 @@ pub(crate) struct Plan {
 
 pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, consent: Consent) -> Result<Health> {
     if !context.topology().has_switchover() {
-        output::say_error("Both nodes are primaries. To move clients away from one: baton standby NODE");
+        context
+            .recorder
+            .say_error("Both nodes are primaries. To move clients away from one: baton standby NODE");
         return Ok(Health::Degraded);
     }
     context.settle()?;
     let plan = match plan(context, wanted, OldPrimary::Replicates)? {
         Answer::Yes(plan) => plan,
         Answer::No(reason) => {
-            output::say_error(&reason);
+            context.recorder.say_error(&reason);
             return Ok(Health::Degraded);
         }
     };
@@ -77,7 +79,7 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, consent: C
         output::say_wrapped("  ", remark);
     }
     rollback::warn(context, &plan.from);
-    if let Some(health) = consent.declined("Continue?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Continue?")? {
         return Ok(health);
     }
     // The confirmation may have taken a long time.
@@ -85,7 +87,9 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, consent: C
     match self::plan(context, Some(&plan.to), OldPrimary::Replicates)? {
         Answer::Yes(now) if now.from == plan.from => carry_out(context, &now),
         _ => {
-            output::say_error("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
+            context
+                .recorder
+                .say_error("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
             Ok(Health::Degraded)
         }
     }
@@ -180,7 +184,7 @@ pub(crate) fn carry_out(context: &mut ClusterContext, plan: &Plan) -> Result<Hea
     if planned.elapsed() > PLAN_LIFETIME {
         context.settle()?;
         if let Answer::No(reason) = self::plan(context, Some(&plan.to), plan.old)? {
-            output::say_error(&reason);
+            context.recorder.say_error(&reason);
             return Ok(Health::Degraded);
         }
     }
@@ -192,7 +196,7 @@ pub(crate) fn move_primary(context: &mut ClusterContext, plan: &Plan) -> Result<
     let from = &plan.from;
     let to = &plan.to;
     if !catch_up(context, plan)? {
-        output::say_error(&format!(
+        context.recorder.say_error(&format!(
             "{from} is no longer the primary: see `baton status`. Nothing was changed."
         ));
         return Ok(Health::Degraded);
@@ -201,7 +205,7 @@ pub(crate) fn move_primary(context: &mut ClusterContext, plan: &Plan) -> Result<
     if !request(context, plan, &mut watch)? {
         let text = "Pacemaker did not move the primary, and its clients were interrupted in vain: a constraint may hold it \
                     in place, or another transition is in progress. See `crm_mon`.";
-        output::say_error(text);
+        context.recorder.say_error(text);
         return Ok(Health::Degraded);
     }
     output::say(&format!("Demoting {from}..."));
@@ -221,7 +225,7 @@ pub(crate) fn move_primary(context: &mut ClusterContext, plan: &Plan) -> Result<
     let pause = seconds(recorded.unwrap_or(observed));
     match ended {
         Ok(None) => {
-            output::say_error(&format!(
+            context.recorder.say_error(&format!(
                 "{to} has left the cluster during the switchover: see `baton status`."
             ));
             Ok(Health::Degraded)
@@ -239,7 +243,7 @@ pub(crate) fn move_primary(context: &mut ClusterContext, plan: &Plan) -> Result<
             let reason = reason.trim_start_matches("not promoted: ").trim_end_matches('.');
             let text =
                 format!("{to} was not promoted: {reason}. {primary} is primary; writes paused for about {pause}.");
-            output::say_error(&text);
+            context.recorder.say_error(&text);
             Ok(Health::Degraded)
         }
         Err(_) => {
@@ -248,8 +252,10 @@ pub(crate) fn move_primary(context: &mut ClusterContext, plan: &Plan) -> Result<
                 "The switchover has not finished after {pause}. {}",
                 summary.summary.join(" ")
             );
-            output::say_error(&text);
-            summary.problems.iter().for_each(Problem::print_as_error);
+            context.recorder.say_error(&text);
+            for problem in &summary.problems {
+                problem.print_as_error(&context.recorder);
+            }
             Ok(Health::Critical)
         }
     }
@@ -362,13 +368,15 @@ fn await_followers(context: &mut ClusterContext, plan: &Plan) -> Result<Health> 
         output::say(&format!("Replicating from {}: {}.", plan.to, plan.followers.join(", ")));
         return Ok(Health::Fine);
     }
-    output::say_error(&format!(
+    context.recorder.say_error(&format!(
         "Not replicating from {} yet: {}.",
         plan.to,
         missing.join(", ")
     ));
     context.refresh()?;
     let summary = summarize(context, &context.overview()?);
-    summary.problems.iter().for_each(Problem::print_as_error);
+    for problem in &summary.problems {
+        problem.print_as_error(&context.recorder);
+    }
     Ok(Health::Degraded)
 }

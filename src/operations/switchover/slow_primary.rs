@@ -17,6 +17,7 @@ use crate::mysql::records::handover::Record;
 use crate::mysql::records::stored;
 use crate::ocf::env::Env;
 use crate::ocf::log;
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 use crate::sys::files::{self, Lock};
 
@@ -27,13 +28,13 @@ const SCHEDULING_TIMEOUT: Duration = Duration::from_secs(90);
 const SCORE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Runs in the environment of the monitor, whose next run reports an error.
-pub(crate) fn run(resource: Option<&str>) -> Result<Health> {
+pub(crate) fn run(recorder: &Recorder, resource: Option<&str>) -> Result<Health> {
     let resource = resource.ok_or_else(|| Error::State("this command needs --resource".to_owned()))?;
     let Some(_lock) = Lock::try_take(&keys::HANDOVER_LOCK.path(resource))? else {
         return Ok(Health::Fine);
     };
     log::open(&Env::from_process(), "mysql");
-    match take_over_if_possible(resource) {
+    match take_over_if_possible(recorder, resource) {
         Ok(()) => files::remove(&keys::HANDOVER_ERROR.path(resource))?,
         Err(error) => keys::HANDOVER_ERROR.save(resource, &error.to_string())?,
     }
@@ -41,8 +42,8 @@ pub(crate) fn run(resource: Option<&str>) -> Result<Health> {
 }
 
 /// Does nothing if there is an obstacle, which `baton status` reports.
-fn take_over_if_possible(resource: &str) -> Result<()> {
-    let mut context = ClusterContext::find(Some(resource), COMMAND_TIMEOUT)?;
+fn take_over_if_possible(recorder: &Recorder, resource: &str) -> Result<()> {
+    let mut context = ClusterContext::find(recorder, Some(resource), COMMAND_TIMEOUT)?;
     context.query_timeout = QUERY_TIMEOUT;
     let overview = context.overview()?;
     // The servers may have taken so long to answer that the primary has moved, or has fallen back to asynchronous replication.

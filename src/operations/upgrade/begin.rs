@@ -42,8 +42,12 @@ pub(super) fn begin(
         upgrade.systems.extend(system.map(|system| (node.name.clone(), system)));
     }
     if !checks.problems.is_empty() {
-        checks.problems.iter().for_each(Problem::print_as_error);
-        output::say_error("Nothing was changed. Fix these errors and rerun the command.");
+        for problem in &checks.problems {
+            problem.print_as_error(&context.recorder);
+        }
+        context
+            .recorder
+            .say_error("Nothing was changed. Fix these errors and rerun the command.");
         return Ok(Health::Degraded);
     }
     output::say(&format!(
@@ -55,11 +59,11 @@ pub(super) fn begin(
     }
     let keeps_defaults = offer_old_defaults(&checks, options)?;
     if let Some(problem) = checks.locked_out().filter(|_| !keeps_defaults) {
-        problem.print_as_error();
+        problem.print_as_error(&context.recorder);
         return Ok(Health::Degraded);
     }
     output::say_wrapped("", ORDER);
-    if let Some(health) = options.consent.declined("Begin the upgrade?")? {
+    if let Some(health) = options.consent.declined(&context.recorder, "Begin the upgrade?")? {
         return Ok(health);
     }
     let kept = if keeps_defaults {
@@ -122,7 +126,7 @@ pub(super) fn cancel(
         .iter()
         .any(|node| node.position == Position::Primary && runs_newer(node))
     {
-        output::say_error(
+        context.recorder.say_error(
             "The upgrade has passed its point of no return. To finish it: baton upgrade. Only a backup from before leads back, \
              without the later transactions: see docs/upgrading.md.",
         );
@@ -132,22 +136,24 @@ pub(super) fn cancel(
     for node in nodes.iter().filter(|node| node.position != Position::Witness) {
         let name = &node.name;
         if let Err(error) = &node.installed {
-            Problem::on(name, format!("cannot be checked: {error}"), None).print_as_error();
+            Problem::on(name, format!("cannot be checked: {error}"), None).print_as_error(&context.recorder);
             is_ready = false;
         } else if upgrade.changes_series() && (has_new_packages(node, upgrade) || runs_newer(node)) {
-            way_back(node, upgrade).print_as_error();
+            way_back(node, upgrade).print_as_error(&context.recorder);
             is_ready = false;
         }
     }
     if !is_ready {
-        output::say_error("Nothing was changed. Afterwards, run again: baton upgrade --cancel");
+        context
+            .recorder
+            .say_error("Nothing was changed. Afterwards, run again: baton upgrade --cancel");
         return Ok(Health::Degraded);
     }
     output::say(&format!(
         "All servers are on the old series. The upgrade {} will be given up.",
         upgrade.subject()
     ));
-    if let Some(health) = consent.declined("Continue?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Continue?")? {
         return Ok(health);
     }
     node::keep_defaults(context, upgrade.from, &BTreeMap::new())?;

@@ -134,20 +134,22 @@ fn take_step(
     };
     match step::next(nodes, upgrade) {
         Step::AwaitNode(node, error) => {
-            output::say_error(&format!(
+            context.recorder.say_error(&format!(
                 "{node} cannot be asked: {error}. When it is back, run: baton upgrade"
             ));
             Ok(Health::Degraded)
         }
         Step::CheckAgain(node, (major, minor)) => {
-            output::say_error(&format!(
+            context.recorder.say_error(&format!(
                 "{node} has series {major}.{minor}, which the checks did not cover: baton upgrade --to {major}.{minor}"
             ));
             Ok(Health::Degraded)
         }
         Step::FixOptions(node, errors) => {
-            restart::options::print_rejection(node, errors);
-            output::say_error("Correct its option files, then run: baton upgrade");
+            restart::options::print_rejection(&context.recorder, node, errors);
+            context
+                .recorder
+                .say_error("Correct its option files, then run: baton upgrade");
             Ok(Health::Degraded)
         }
         Step::Install(node) => advise(install_advice(node, upgrade)),
@@ -191,7 +193,7 @@ fn start(context: &mut ClusterContext, node: &str, upgrade: &Upgrade, consent: C
         text += " That upgrades its data, so going back then needs a rebuild of this node.";
     }
     output::say_wrapped("", &text);
-    if let Some(health) = consent.declined("Continue?")? {
+    if let Some(health) = consent.declined(&context.recorder, "Continue?")? {
         return Ok(health);
     }
     let health = standby::resume(context, node)?;
@@ -232,7 +234,9 @@ fn changed_values(overview: &Overview, node: &str, upgrade: &Upgrade) -> Result<
 
 fn finish(context: &ClusterContext, overview: &Overview, upgrade: &Upgrade, consent: Consent) -> Result<Health> {
     let Some(primary) = context.primary() else {
-        output::say_error("All nodes are upgraded, but none is primary: baton status");
+        context
+            .recorder
+            .say_error("All nodes are upgraded, but none is primary: baton status");
         return Ok(Health::Degraded);
     };
     output::say("All nodes are upgraded.");

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::context::{self, ClusterContext};
+use crate::context::ClusterContext;
 use crate::error::{Error, Result};
 use crate::health::Health;
 use crate::mysql::admin::overview::{Member, Overview};
@@ -116,7 +116,7 @@ pub(super) fn print(nodes: &[NodeState]) {
 
 /// Writes the old defaults to an option file on every database node. Without values, deletes that file.
 pub(super) fn keep_defaults(context: &ClusterContext, from: Product, values: &BTreeMap<String, String>) -> Result<()> {
-    context::note_change();
+    context.recorder.note_change();
     let request = Request::KeepDefaults(from, values.clone());
     context.nodes().iter().try_for_each(|node| ask(context, node, &request))
 }

@@ -5,13 +5,14 @@ use std::time::{Duration, Instant};
 use super::pacemaker;
 use crate::cluster::fencing::{FENCING_DELAY, priority_delay, watchdog_timeout};
 use crate::cluster::totem::Totem;
-use crate::context::ClusterContext;
+use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::{Error, Result, seconds};
 use crate::health::Health;
 use crate::health::doctor::fence_test;
 use crate::operations::consent::Consent;
 use crate::operations::{standby, switchover};
 use crate::output;
+use crate::recorder::Recorder;
 use crate::remote::join;
 use crate::setup::plan::step::Drill;
 use crate::setup::timing::{self, UNKNOWN_DEVICE_DELAY};
@@ -22,7 +23,7 @@ const FENCE_LIMIT: Duration = Duration::from_secs(300);
 /// Some servers test their memory first.
 const BOOT_LIMIT: Duration = Duration::from_secs(900);
 
-pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
+pub(super) fn run(recorder: &Recorder, drill: &Drill, assume_yes: bool) -> Result<Health> {
     // Before a node that has joined is fenced.
     join::dismiss_all();
     if !assume_yes {
@@ -33,7 +34,7 @@ pub(super) fn run(drill: &Drill, assume_yes: bool) -> Result<Health> {
             return Ok(Health::Fine);
         }
     }
-    let mut context = pacemaker::context()?;
+    let mut context = ClusterContext::find(recorder, None, COMMAND_TIMEOUT)?;
     context.settle()?;
     let all_online = context.configuration.nodes().iter().all(|node| context.is_ready(node));
     if !all_online || !context.is_primary(&drill.primary) {

@@ -4,15 +4,15 @@ use std::time::{Duration, Instant};
 
 use super::{drill, pacemaker};
 use crate::cluster::shell::Shell;
-use crate::context::{self, COMMAND_TIMEOUT, ClusterContext};
+use crate::context::{COMMAND_TIMEOUT, ClusterContext};
 use crate::error::{Error, Result, seconds};
 use crate::fence_device::{self, FenceDevice};
 use crate::health::Health;
-use crate::health::model::Problem;
 use crate::operations::consent::{Consent, end_dry_run};
 use crate::operations::journal::{CommandJournal, Intent, WorkKind};
 use crate::operations::{restart, standby};
 use crate::output::{self, Colour, Ticker};
+use crate::recorder::Recorder;
 use crate::remote::Node;
 use crate::setup::facts::ports::PortCheck;
 use crate::setup::plan::change::Change;
@@ -30,6 +30,7 @@ const REBUILD_TIMEOUT: Duration = Duration::from_hours(7 * 24);
 const REBUILD_PAUSE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Executor<'a> {
+    pub(crate) recorder: &'a Recorder,
     pub(crate) session: &'a Session,
     pub(crate) plan: &'a Plan,
     /// Their credentials are hidden in error messages.
@@ -106,17 +107,17 @@ impl Executor<'_> {
         let result = match &step.action {
             Action::Changes(nodes) => return self.apply(nodes, step.phase).map(|()| Health::Fine),
             Action::CheckPorts(checks) => self.check_ports(checks),
-            Action::Evacuate { node, resource } => ClusterContext::find(Some(resource), COMMAND_TIMEOUT)
+            Action::Evacuate { node, resource } => ClusterContext::find(self.recorder, Some(resource), COMMAND_TIMEOUT)
                 .and_then(|mut context| standby::stop(&mut context, node)),
             Action::Rebuild {
                 node,
                 from,
                 discard_old,
             } => self.rebuild(node, from, *discard_old),
-            Action::Restart { resource } => ClusterContext::find(Some(resource), COMMAND_TIMEOUT)
+            Action::Restart { resource } => ClusterContext::find(self.recorder, Some(resource), COMMAND_TIMEOUT)
                 .and_then(|mut context| restart::restart(&mut context, &[], Consent::given())),
             Action::AwaitReplicas(nodes) => await_replicas(nodes),
-            Action::Drill(drill) => drill::run(drill, self.assume_yes),
+            Action::Drill(drill) => drill::run(self.recorder, drill, self.assume_yes),
         };
         result.map_err(|error| Failure::Reported(error.to_string()))
     }
@@ -129,7 +130,7 @@ impl Executor<'_> {
                 .map_err(|error| Failure::Reported(error.to_string()))?;
             let had_effect = session::change(node, &Task::Apply(changes.clone(), phase));
             if !matches!(had_effect, Ok(false)) {
-                context::note_change();
+                self.recorder.note_change();
             }
             had_effect.map(drop)
         });
@@ -143,15 +144,17 @@ impl Executor<'_> {
         if problems.is_empty() {
             return Ok(Health::Fine);
         }
-        problems.iter().for_each(Problem::print_as_error);
+        for problem in &problems {
+            problem.print_as_error(self.recorder);
+        }
         Err(Error::State("the nodes cannot reach each other".to_owned()))
     }
 
     fn rebuild(&self, node: &str, from: &str, discard_old: bool) -> Result<Health> {
-        context::note_change();
+        self.recorder.note_change();
         let mut arguments = vec!["rebuild", node, "--from", from, "--yes", "--for-setup"];
         arguments.extend(discard_old.then_some("--discard-old"));
-        let health = match self.session.node(node)?.run(&arguments) {
+        let health = match self.session.node(node)?.run(self.recorder, &arguments) {
             // The hangup has closed the SSH connection, but the rebuild continues.
             Err(_) if output::has_lost_reader() => await_rebuild(node)?,
             result => result?,
@@ -164,7 +167,8 @@ impl Executor<'_> {
 
     fn fail(&self, step: &Step, failure: Failure) -> Health {
         let (Failure::Reported(message) | Failure::Unknown(message)) = &failure;
-        output::say_painted_error(Colour::Red, &fence_device::redact(message, self.devices));
+        self.recorder
+            .say_painted_error(Colour::Red, &fence_device::redact(message, self.devices));
         if step.phase == Phase::Removal {
             output::say("Fix this error and rerun the command. If it refuses, finish this step by hand:");
             output::say(&step.commands(Shell::of_this_node()).join("\n"));
@@ -261,6 +265,7 @@ pub(crate) fn confirm_and_record(
         roll_back_first: Vec::new(),
     };
     let executor = Executor {
+        recorder: &context.recorder,
         session,
         plan,
         devices: &[],
@@ -272,7 +277,7 @@ pub(crate) fn confirm_and_record(
     }
     if !consent.yes {
         let roles = context.roles()?;
-        if !output::confirm("Continue?", false)? || !context.still_has(&roles)? {
+        if !context.recorder.confirm("Continue?", false)? || !context.still_has(&roles)? {
             return Ok(Health::Degraded);
         }
     }

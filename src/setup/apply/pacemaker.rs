@@ -18,6 +18,7 @@ use crate::mysql::admin::overview::{FailedAction, Member};
 use crate::mysql::admin::provision;
 use crate::mysql::score::{REPLICA_ACKNOWLEDGING, REPLICA_ASYNC};
 use crate::ocf::env::Env;
+use crate::recorder::Recorder;
 use crate::setup::connectivity;
 use crate::setup::plan::change::ADOPTED_RESOURCE;
 use crate::setup::spec::ban_id;
@@ -35,13 +36,14 @@ const STARTUP_LIMIT: Duration = Duration::from_secs(1800);
 const SERVER_LIMIT: Duration = Duration::from_secs(300);
 const INTERVAL: Duration = Duration::from_millis(200);
 
+/// For a task, whose caller records the change, or for a lookup.
 pub(super) fn context() -> Result<ClusterContext> {
-    ClusterContext::find(None, COMMAND_TIMEOUT)
+    ClusterContext::find(&Recorder::unread(), None, COMMAND_TIMEOUT)
 }
 
 /// The cluster around a clone of any agent.
 fn clone_context(id: &str) -> Result<ClusterContext> {
-    ClusterContext::around(COMMAND_TIMEOUT, |cib| {
+    ClusterContext::around(&Recorder::unread(), COMMAND_TIMEOUT, |cib| {
         let resource = cib.resources().into_iter().find(|resource| resource.top == id);
         resource.ok_or_else(|| Error::State(format!("the CIB has no resource {id}")))
     })
@@ -58,7 +60,7 @@ pub(super) fn admin() -> Admin {
 /// Changes or deletes a reloadable parameter, and waits until the roles are known again.
 pub(super) fn reload_with(resource: &str, name: &str, value: Option<&str>) -> Result<()> {
     admin().set_parameter(resource, name, value)?;
-    ClusterContext::find(Some(resource), COMMAND_TIMEOUT)?.settle()
+    ClusterContext::find(&Recorder::unread(), Some(resource), COMMAND_TIMEOUT)?.settle()
 }
 
 pub(super) fn set_connectivity_check(ip: Option<IpAddr>) -> Result<()> {
@@ -213,7 +215,7 @@ pub(super) fn delete_resources() -> Result<()> {
 
 pub(super) fn resize(nodes: &[String]) -> Result<()> {
     for id in database_names(COMMAND_TIMEOUT) {
-        let context = ClusterContext::find(Some(&id), COMMAND_TIMEOUT)?;
+        let context = ClusterContext::find(&Recorder::unread(), Some(&id), COMMAND_TIMEOUT)?;
         let instances = context.nodes().iter().filter(|node| nodes.contains(node)).count();
         admin().set_meta(&context.resource.top, "clone-max", &instances.to_string())?;
         if nodes.len() == 2 {

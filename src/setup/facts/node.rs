@@ -21,6 +21,7 @@ use crate::platform::network_config::{self, AT_BOOT, BY_KEEPALIVED, Place};
 use crate::platform::packages::Packages;
 use crate::platform::sbd::{self, Watchdog};
 use crate::platform::{install, interfaces, package_manager, systemd};
+use crate::recorder::Recorder;
 use crate::setup::names::{lookup, own_name};
 use crate::setup::spec::ban_id;
 use crate::sys::{clock, files, process, resolve};
@@ -151,7 +152,7 @@ pub(crate) fn gather(query: &Query) -> Result<NodeFacts> {
             .iter()
             .any(|ban| ban.text("id") == ban_id(&own_name()));
     }
-    let context = ClusterContext::find(None, LOOKUP_TIMEOUT);
+    let context = ClusterContext::find(&Recorder::unread(), None, LOOKUP_TIMEOUT);
     if let Ok(ClusterContext {
         cluster: Ok(status), ..
     }) = &context
@@ -242,7 +243,7 @@ fn memory_bytes() -> Option<u64> {
 /// Whether a server may be started on this node's data.
 pub(crate) fn has_complete_data() -> Result<bool> {
     // After an interrupted removal, this node may no longer have a CIB.
-    match ClusterContext::find(None, context::COMMAND_TIMEOUT) {
+    match ClusterContext::find(&Recorder::unread(), None, context::COMMAND_TIMEOUT) {
         Ok(context) => provision::has_complete_data(&context.resource.parameters),
         Err(_) => provision::has_complete_data(&provision::discover()?),
     }

@@ -17,6 +17,7 @@ use crate::mysql::admin::lone_boot::LoneBoot;
 use crate::mysql::admin::overview::tests::{Observation, observed};
 use crate::mysql::admin::overview::{Access, Overview};
 use crate::mysql::state::{Server, ThreadError};
+use crate::recorder::Recorder;
 use crate::sys::deadline::Deadline;
 
 const RESOURCE: &str = "db";
@@ -37,6 +38,7 @@ pub(super) fn look(world: &World, observer: usize) -> (ClusterContext, Overview)
     let lone_boot = LoneBoot::NeedsConsent;
     let overview = observed(&resource, world.machines.len(), epoch, lone_boot, observations);
     let context = ClusterContext {
+        recorder: Recorder::unread(),
         tools: Tools::new("", Deadline::after(Duration::ZERO)),
         own_name: NAMES[observer].to_owned(),
         cluster: Ok(status),
