@@ -126,13 +126,25 @@ impl CommandJournal {
         if let Some(failure) = failure.filter(|_| open.has_leftovers.get() || output::has_lost_reader()) {
             self.update(|record| {
                 let earlier = record.remark.take().map(|remark| remark + " ").unwrap_or_default();
-                record.remark = Some(format!("{earlier}Its last message was: {failure:.600}"));
+                record.remark = Some(format!("{earlier}Its last message was: \"{}\"", shortened(&failure)));
             });
         } else if let Err(error) = commands::delete(&open.tools, &open.resource, &open.record.borrow()) {
             output::warn(&format!("baton status may report this command as interrupted: {error}"));
         }
         result
     }
+}
+
+/// Keeps the start of a long message, which has the cause, and its end, which has the advice.
+fn shortened(message: &str) -> String {
+    const START_BYTES: usize = 400;
+    const END_BYTES: usize = 200;
+    if message.len() <= START_BYTES + END_BYTES {
+        return message.to_owned();
+    }
+    let (start, _) = message.split_at(message.floor_char_boundary(START_BYTES));
+    let (_, end) = message.split_at(message.ceil_char_boundary(message.len() - END_BYTES));
+    format!("{start} [...] {end}")
 }
 
 /// What has become of the last command with some subject.
@@ -254,4 +266,18 @@ pub(crate) fn dismiss(context: &ClusterContext, consent: Consent) -> Result<Heal
     }
     output::say("To see what is left to do: baton status");
     Ok(health)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_message_keeps_its_cause_and_its_advice() {
+        let message = format!("The copy failed: {}. To go on: baton unstandby n3", "é".repeat(500));
+        let short = shortened(&message);
+        assert!(short.starts_with("The copy failed: é") && short.contains("é [...] é"));
+        assert!(short.ends_with("To go on: baton unstandby n3") && short.len() < 610);
+        assert_eq!(shortened("n3 is offline."), "n3 is offline.");
+    }
 }
