@@ -1,7 +1,7 @@
 //! Runs `mariadb-backup --backup`, and repeats it after a torn read.
 //!
-//! The tool waits for a page that the server is writing, except for the first page of an undo tablespace. There it gives up at once, before
-//! it has copied anything.
+//! The tool waits for a page that the server is writing, except for the first page of an undo tablespace. It rereads that five times
+//! without a pause, and then gives up before it has copied anything.
 
 use std::io::{self, Write};
 use std::path::Path;

@@ -101,8 +101,7 @@ pub(super) fn receive(
         // After a network failure, the donor reports only a broken pipe.
         let report = donor_error().map(|error| format!("; {error}")).unwrap_or_default();
         return Err(Error::State(format!(
-            "the copy from {from} was interrupted after {megabytes} MB ({how}): the donor's server, its host or the \
-             network failed{report}"
+            "the copy from {from} was interrupted after {megabytes} MB ({how}): the donor or the network failed{report}"
         )));
     }
     if unpacked.is_err() || family == Family::MySql {
