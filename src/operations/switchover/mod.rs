@@ -86,7 +86,12 @@ pub(crate) fn run(context: &mut ClusterContext, wanted: Option<&str>, consent: C
     context.settle()?;
     match self::plan(context, Some(&plan.to), OldPrimary::Replicates)? {
         Answer::Yes(now) if now.from == plan.from => carry_out(context, &now),
-        _ => {
+        Answer::No(reason) => {
+            let text = format!("The cluster has changed in the meantime. {reason}");
+            context.recorder.say_error(&text);
+            Ok(Health::Degraded)
+        }
+        Answer::Yes(_) => {
             context
                 .recorder
                 .say_error("The cluster has changed in the meantime: rerun the command. Nothing was changed.");
