@@ -11,7 +11,7 @@ use mysql::Conn;
 use mysql::prelude::Queryable;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use support::server::{SOON, shell};
+use support::server::{SOON, shell, state};
 use support::{check, eventually, write};
 
 use super::{Backups, date, entries, has, offset_of, prepared};
@@ -125,22 +125,41 @@ fn a_stalled_archive_is_reported_and_takes_a_damaged_event_from_the_replica(back
     backups.restore("--remove").exits(0);
 }
 
+/// Freezes the only process whose command line matches, and waits until all its threads have stopped.
+fn freeze(pattern: &str) -> Pid {
+    let mut find = Command::new("pgrep");
+    find.args(["--full", pattern]);
+    let pid = Pid::from_raw(support::run(find).expect(0).stdout.trim().parse().unwrap());
+    kill(pid, Signal::SIGSTOP).unwrap();
+    eventually("the freeze", SOON, || {
+        for thread in std::fs::read_dir(format!("/proc/{pid}/task")).unwrap() {
+            let id = thread.unwrap().file_name().to_str()?.parse().ok()?;
+            if state(id) != Some('T') {
+                return None;
+            }
+        }
+        Some(pid)
+    })
+}
+
 /// mariadb-backup is frozen while it waits for a lock, and then gets that. Its first lock blocks nothing.
 fn a_hanging_backup_is_stopped_when_it_blocks_the_applier(backups: &Backups) {
     let lab = &backups.lab;
+    let replica = lab.server(N2);
     let lock_table = || lab.sql(N2, "LOCK TABLES mysql.help_topic WRITE");
+    let await_lock_wait = || backups.await_session(N2, "STATE LIKE '%backup lock' AND INFO LIKE 'BACKUP STAGE%'");
     let freeze_at_lock = |mut holder: Conn| {
-        backups.await_session(N2, "STATE LIKE '%backup lock' AND INFO LIKE 'BACKUP STAGE%'");
-        let mut find = Command::new("pgrep");
-        let socket = lab.server(N2).path("socket");
-        find.args(["--full", &format!("^mariadb-backup .*--socket={}", socket.display())]);
-        let tool = Pid::from_raw(support::run(find).expect(0).stdout.trim().parse().unwrap());
-        kill(tool, Signal::SIGSTOP).unwrap();
+        await_lock_wait();
+        let socket = replica.path("socket");
+        let tool = freeze(&format!("^mariadb-backup .*--socket={}", socket.display()));
         holder.query_drop("UNLOCK TABLES").unwrap();
         tool
     };
     let holder = lock_table();
     let _request = backups.start(N1, "backup now");
+    await_lock_wait();
+    // This process paces mariadb-backup: after a disk stall, its SIGCONT would end the freeze. The service detects the hang.
+    freeze(&format!("backup take --resource {}$", replica.instance));
     let tool = freeze_at_lock(holder);
     let holder = lock_table();
     kill(tool, Signal::SIGCONT).unwrap();
