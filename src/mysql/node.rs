@@ -291,8 +291,8 @@ pub(crate) trait Database {
     /// Commits no longer wait. The server confirms those that are waiting.
     fn disable_semi_sync(&mut self) -> Result<()>;
     /// Whether this replica acknowledges what it receives. Takes effect when the receiver connects again: it is restarted
-    /// where no received transaction is lost by that.
-    fn set_acknowledging(&mut self, on: bool) -> Result<()>;
+    /// where no received transaction is lost by that. Returns the server's state just before that restart.
+    fn set_acknowledging(&mut self, on: bool) -> Result<Server>;
 
     /// Allows writes.
     fn enable_writes(&mut self) -> Result<()>;

@@ -1,9 +1,15 @@
 //! Transactions that the candidate received and has not executed.
 
+use std::fs::File;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use mysql::prelude::Queryable;
+use nix::fcntl::OFlag;
+use nix::sys::stat::Mode;
+use nix::unistd::mkfifo;
 use support::bench;
 use support::eventually;
 use support::server::SOON;
@@ -97,4 +103,50 @@ fn half_a_transaction_does_not_hold_up_a_server_that_was_restarted() {
     bench::at_most(began.elapsed(), Duration::from_secs(20));
     lab.write(N3, 10);
     lab.same_rows(&[N3, N2]);
+}
+
+/// The monitor has seen a stopped applier, so it ends the acknowledgements. That restarts the receiver as well.
+#[test]
+fn an_applier_that_is_started_during_a_monitor_does_not_cost_the_proof() {
+    let lab = Lab::pair();
+    lab.stop_applier(N2);
+    lab.write(N1, 10);
+    monitor_with_pause(&lab, N2, || lab.start_applier(N2));
+    lab.power_off_primary();
+    lab.promote_replica().expect(0);
+    assert!(lab.is_proven() && lab.rows(N2).contains_key(&10));
+}
+
+#[test]
+fn the_proof_follows_threads_that_are_restarted_one_after_the_other() {
+    let lab = Lab::pair();
+    lab.stop_applier(N2);
+    lab.write(N1, 10);
+    lab.monitor(N2);
+    lab.start_applier(N2);
+    lab.monitor(N2);
+    lab.reconnect(N2);
+    lab.power_off_primary();
+    lab.promote_replica().expect(0);
+    assert!(lab.is_proven() && lab.rows(N2).contains_key(&10));
+}
+
+/// Runs `meanwhile` after the monitor has observed its server, while it waits for the epoch from Pacemaker.
+fn monitor_with_pause(lab: &Lab, node: usize, meanwhile: impl FnOnce()) {
+    let epoch = lab.epoch();
+    let path = lab.cluster_file(&format!("option-baton-{}-epoch", lab.server(node).instance));
+    let saved = path.with_extension("saved");
+    std::fs::rename(&path, &saved).unwrap();
+    mkfifo(&path, Mode::S_IRWXU).unwrap();
+    let call = lab.call(node);
+    let monitor = std::thread::spawn(move || call.run("monitor"));
+    let mut pipe = eventually("the monitor's query for the epoch", SOON, || {
+        let flags = OFlag::O_NONBLOCK.bits();
+        File::options().write(true).custom_flags(flags).open(&path).ok()
+    });
+    meanwhile();
+    std::fs::rename(&saved, &path).unwrap();
+    pipe.write_all(epoch.as_bytes()).unwrap();
+    drop(pipe);
+    monitor.join().unwrap().expect(0);
 }

@@ -163,7 +163,7 @@ impl Database for FakeDatabase {
     }
 
     /// The switch, and where nothing is lost by it a new connection.
-    fn set_acknowledging(&mut self, on: bool) -> Result<()> {
+    fn set_acknowledging(&mut self, on: bool) -> Result<Server> {
         let words = if on {
             "starts to acknowledge"
         } else {
@@ -172,14 +172,15 @@ impl Database for FakeDatabase {
         self.run("switch acknowledging", words, |world, node| {
             world.server(node).replica_enabled = on
         })?;
-        let Some(channel) = self.observe()?.channel else {
-            return Ok(());
-        };
-        if channel.applier == Thread::Running && channel.receiver != Thread::Stopped {
+        let server = self.observe()?;
+        if let Some(channel) = &server.channel
+            && channel.applier == Thread::Running
+            && channel.receiver != Thread::Stopped
+        {
             self.stop_receiver()?;
             self.run("start receiver", "", |world, node| world.server(node).start_receiver())?;
         }
-        Ok(())
+        Ok(server)
     }
 
     fn enable_writes(&mut self) -> Result<()> {

@@ -40,7 +40,9 @@ pub(crate) fn check(resource: &Resource<'_>, server: &Server) -> Result<bool> {
         publish(resource, Some(server), Request::Number(record.semi_sync_replica.number))?;
         return Ok(false);
     }
-    if record.semi_sync_replica.relay_log.is_some() && !record.semi_sync_replica.has_all_received(server) {
+    if record.semi_sync_replica.has_all_received(server) {
+        renew_marks(resource, server)?;
+    } else {
         // Record the loss now, because a MySQL server no longer shows it after a restart.
         resource.remember(|record| record.semi_sync_replica.relay_log = None)?;
     }
@@ -86,6 +88,7 @@ fn stop(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
     let mut database = resource.server.connect()?;
     switch(resource, database.as_mut(), false)?;
     let server = database.observe()?;
+    renew_marks(resource, &server)?;
     let record = resource.store.record()?;
     if server.semi_sync.replica_acknowledges {
         // Its applier is stopped: a restart of the receiver would delete what it received.
@@ -110,8 +113,27 @@ fn stop(resource: &Resource<'_>, epoch: &Epoch) -> Result<()> {
 /// interrupted.
 fn switch(resource: &Resource<'_>, database: &mut dyn Database, on: bool) -> Result<()> {
     resource.remember(|record| record.restarts_receiver = true)?;
-    database.set_acknowledging(on)?;
+    let before_restart = database.set_acknowledging(on)?;
+    // An applier that was started since the caller's observation is the only thread that outlasts the restart.
+    renew_marks(resource, &before_restart)?;
     resource.remember(|record| record.restarts_receiver = false)
+}
+
+/// Records the current marks of the relay log, if a recorded mark shows that it is still the same. On MariaDB, no mark would be left
+/// otherwise once both replication threads have been restarted, one after the other.
+fn renew_marks(resource: &Resource<'_>, server: &Server) -> Result<()> {
+    // An observation takes several queries. With both threads stopped, a START between them would mix the marks of two relay logs.
+    let receives = |channel: &ReplicationChannel| channel.receiver != Thread::Stopped;
+    if !server.channel.as_ref().is_some_and(receives) {
+        return Ok(());
+    }
+    let relay_log = relay_log_of(resource, server)?;
+    resource.remember(|record| {
+        let replica = &mut record.semi_sync_replica;
+        if replica.has_all_received(server) {
+            replica.relay_log = Some(relay_log.after(replica.relay_log.take()));
+        }
+    })
 }
 
 /// Records the relay log that holds what this replica acknowledges; its marks change one after the other. Also clears the completed

@@ -273,16 +273,17 @@ impl Database for MariaDb {
 
     /// The variable takes effect at the next connection. The receiver may be restarted only while the applier runs: with both
     /// stopped, the start would delete the relay log.
-    fn set_acknowledging(&mut self, on: bool) -> Result<()> {
+    fn set_acknowledging(&mut self, on: bool) -> Result<Server> {
         self.connection.run(acknowledging(on))?;
-        let Some(channel) = self.observe()?.channel else {
-            return Ok(());
-        };
-        if channel.applier == Thread::Running && channel.receiver != Thread::Stopped {
+        let server = self.observe()?;
+        if let Some(channel) = &server.channel
+            && channel.applier == Thread::Running
+            && channel.receiver != Thread::Stopped
+        {
             self.stop_receiver()?;
             self.connection.run("START SLAVE IO_THREAD")?;
         }
-        Ok(())
+        Ok(server)
     }
 
     fn enable_writes(&mut self) -> Result<()> {

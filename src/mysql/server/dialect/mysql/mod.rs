@@ -325,18 +325,19 @@ impl Database for MySql {
 
     /// A restart of the receiver keeps the relay log. The variable must not change while the receiver is connected: it would stop
     /// with error 13117 when it loses its connection next.
-    fn set_acknowledging(&mut self, on: bool) -> Result<()> {
+    fn set_acknowledging(&mut self, on: bool) -> Result<Server> {
         let variable = format!("{}_enabled", self.semi_sync()?.replica);
-        let connected = self
-            .observe()?
-            .channel
-            .is_some_and(|channel| channel.receiver != Thread::Stopped);
-        if !connected {
-            return self.set(&variable, switch(on));
+        let server = self.observe()?;
+        if let Some(channel) = &server.channel
+            && channel.receiver != Thread::Stopped
+        {
+            self.end_receiver()?;
+            let switched = self.set(&variable, switch(on));
+            self.replica("START", "IO_THREAD").and(switched)?;
+        } else {
+            self.set(&variable, switch(on))?;
         }
-        self.end_receiver()?;
-        let switched = self.set(&variable, switch(on));
-        self.replica("START", "IO_THREAD").and(switched)
+        Ok(server)
     }
 
     fn enable_writes(&mut self) -> Result<()> {
