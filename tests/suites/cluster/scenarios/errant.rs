@@ -3,7 +3,7 @@
 use lab::Fault::Kill;
 use lab::family::{PerFamily, any_family};
 
-use super::{MARIADB, MYSQL_8_4, Scenario, release};
+use super::{MARIADB, MYSQL_8_4, RECORD, Scenario, release};
 use crate::script::Expect::{Answers, CaughtUp, NewPrimary, NoFailover, PrimaryOn, Prints, Says};
 use crate::script::Step::{Baton, CleanUp, Expect, Hit, Pause, Resume, Shell, Sql, Write};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
@@ -12,11 +12,8 @@ use crate::statements::ERRANT_TRANSACTION;
 const ERRANT_ROWS: PerFamily = any_family("SELECT COUNT(*) FROM app.writes WHERE writer = 4000000000");
 
 /// Until its first monitor after catching up, a former primary takes a local write for one of its old transactions.
-pub(super) const REPLICA_HAS_REJOINED: crate::script::Step = Expect(Prints(
-    Replica,
-    "cat /var/lib/baton/db/record.json",
-    &[any_family(r#""dropped_tail":false"#)],
-));
+pub(super) const REPLICA_HAS_REJOINED: crate::script::Step =
+    Expect(Prints(Replica, RECORD, &[any_family(r#""dropped_tail": false"#)]));
 
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {

@@ -3,7 +3,7 @@
 use lab::Fault::{Kill, PowerOff, PowerOn, ShutDown};
 use lab::family::{PerFamily, any_family};
 
-use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, Scenario, release, soak, test};
+use super::{FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, MARIADB, MYSQL_9, RECORD, Scenario, release, soak, test};
 use crate::script::Expect::{Answers, CaughtUp, NoFailover, Nobody, Off, PrimaryOn, Prints, Says};
 use crate::script::Step::{
     self, Baton, CleanUp, Cluster, Expect, Hit, Measure, Pause, Resume, Shell, Sql, Steps, Write,
@@ -11,11 +11,7 @@ use crate::script::Step::{
 use crate::script::Who::{self, Primary, Replica, Successor};
 
 const ROWS: PerFamily = any_family("SELECT GROUP_CONCAT(id ORDER BY id) FROM app.branch");
-const SERVES_ALONE: Step = Expect(Prints(
-    Successor,
-    "cat /var/lib/baton/db/record.json",
-    &[any_family("served_alone")],
-));
+const SERVES_ALONE: Step = Expect(Prints(Successor, RECORD, &[any_family("served_alone")]));
 const CIB_OUTRANKS_PEER: Step = Expect(Prints(
     Successor,
     "test -e /run/baton/db.outranked && \

@@ -192,6 +192,12 @@ const TOPICS: &[&[Scenario]] = &[
 pub(crate) const FENCED_NODES_STAY_OFF: Step = Cluster("crm_attribute --name stonith-action --update off");
 pub(crate) const FENCED_NODES_REBOOT: Step = Cluster("crm_attribute --name stonith-action --delete");
 
+/// Prints the state record without that of the data before a rebuild, which has the same fields.
+const RECORD: &str = r#"python3 -c 'import json, sys
+record = json.load(sys.stdin)
+record.pop("replaced", None)
+print(json.dumps(record))' </var/lib/baton/db/record.json"#;
+
 /// Fencing begins only after so many seconds, as a management board's may take.
 const SLOW_FENCING: Step = Cluster("crm_resource --resource fence --set-parameter delay --parameter-value 6");
 const QUICK_FENCING: Step = Cluster("crm_resource --resource fence --delete-parameter delay");
