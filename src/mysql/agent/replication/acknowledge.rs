@@ -122,11 +122,6 @@ fn switch(resource: &Resource<'_>, database: &mut dyn Database, on: bool) -> Res
 /// Records the current marks of the relay log, if a recorded mark shows that it is still the same. On MariaDB, no mark would be left
 /// otherwise once both replication threads have been restarted, one after the other.
 fn renew_marks(resource: &Resource<'_>, server: &Server) -> Result<()> {
-    // An observation takes several queries. With both threads stopped, a START between them would mix the marks of two relay logs.
-    let receives = |channel: &ReplicationChannel| channel.receiver != Thread::Stopped;
-    if !server.channel.as_ref().is_some_and(receives) {
-        return Ok(());
-    }
     let relay_log = relay_log_of(resource, server)?;
     resource.remember(|record| {
         let replica = &mut record.semi_sync_replica;

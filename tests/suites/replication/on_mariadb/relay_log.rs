@@ -2,6 +2,10 @@
 //! happen on the way to a promotion.
 
 use std::collections::BTreeMap;
+use std::io::{Read, Write};
+use std::net::Shutdown;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::sync::mpsc::{self, Sender};
 
 use mysql::prelude::Queryable;
 use support::eventually;
@@ -204,4 +208,60 @@ fn a_start_that_waits_for_a_stop_vouches_for_no_relay_log() {
         .try_promote()
         .expect(1)
         .says(&["no proof from n1", "may exist only there"]);
+}
+
+/// The count of START statements is then that of the deleted relay log, and the threads are those of the new one.
+#[test]
+fn a_restart_between_two_queries_of_a_monitor_is_not_taken_for_the_same_relay_log() {
+    let lab = Lab::pair();
+    monitor_with_pause_after(&lab, "COM_START_SLAVE", || {
+        lab.stop_applier(N2);
+        lab.write(N1, 10);
+        lab.power_off_primary();
+        lab.server(N2).ask("STOP SLAVE; START SLAVE");
+    });
+    lab.promote_replica().expect(1).says(&["because n2 may have lost them"]);
+    assert!(!lab.rows(N2).contains_key(&10));
+}
+
+/// Monitors n2 through a proxy, and runs `meanwhile` between the first query that contains `text` and the next one.
+fn monitor_with_pause_after(lab: &Lab, text: &'static str, meanwhile: impl FnOnce()) {
+    let socket = lab.server(N2).path("socket");
+    let proxy = lab.server(N2).path("proxy");
+    let listener = UnixListener::bind(&proxy).unwrap();
+    let (announce, pauses) = mpsc::channel();
+    std::thread::spawn(move || {
+        for agent in listener.incoming() {
+            let server = UnixStream::connect(&socket).unwrap();
+            let announce = announce.clone();
+            std::thread::spawn(move || forward(agent.unwrap(), server, text, &announce));
+        }
+    });
+    let call = lab.call(N2).param("socket", proxy);
+    let monitor = std::thread::spawn(move || call.run("monitor"));
+    let pause = pauses.recv_timeout(SOON).unwrap();
+    drop(pauses);
+    meanwhile();
+    drop(pause);
+    // The monitor also warns that the server has another socket.
+    assert_eq!(monitor.join().unwrap().code, 0);
+}
+
+/// A pause lasts until the sender that announces it is dropped.
+fn forward(mut agent: UnixStream, mut server: UnixStream, text: &str, announce: &Sender<Sender<()>>) {
+    let mut answers = server.try_clone().unwrap();
+    let mut to_agent = agent.try_clone().unwrap();
+    std::thread::spawn(move || std::io::copy(&mut answers, &mut to_agent));
+    let mut buffer = vec![0; 1 << 16];
+    let mut follows_text = false;
+    while let Ok(length @ 1..) = agent.read(&mut buffer) {
+        if follows_text {
+            let (pause, end) = mpsc::channel();
+            drop(announce.send(pause));
+            let _ = end.recv();
+        }
+        follows_text = String::from_utf8_lossy(&buffer[..length]).contains(text);
+        server.write_all(&buffer[..length]).unwrap();
+    }
+    let _ = server.shutdown(Shutdown::Both);
 }

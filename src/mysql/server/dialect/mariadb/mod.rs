@@ -152,6 +152,10 @@ impl MariaDb {
     fn complete(&mut self, mut server: Server) -> Result<Server> {
         server.has_data = has_data(&mut self.connection, &server)?;
         if let Some(channel) = &mut server.channel {
+            let mut earlier_threads = Vec::new();
+            for row in self.connection.rows(THREADS)? {
+                earlier_threads.push(row.number(&["id"])?);
+            }
             let deletions = self.connection.row(DELETIONS)?;
             server.relay_log.since = deletions.number(&["since"])?;
             // A START that waits for a STOP is counted already, but deletes the relay log only after the STOP has finished.
@@ -161,7 +165,10 @@ impl MariaDb {
             }
             for row in self.connection.rows(THREADS)? {
                 let id = row.number(&["id"])?;
-                server.relay_log.marks.insert(id);
+                // Only a thread that ran before and after the count was read belongs to the same relay log as that count.
+                if earlier_threads.contains(&id) {
+                    server.relay_log.marks.insert(id);
+                }
                 if row.text(&["command"])? == "Slave_SQL" {
                     channel.applier_thread = Some(id);
                 }
