@@ -105,8 +105,12 @@ fn a_backup_that_fails_its_test_is_replaced(backups: &Backups) {
     let lab = &backups.lab;
     lab.await_printed(N1, "backup", "FAILED");
     lab.baton(N1, "status --json").says("backup-failed");
+    let newest = || entries(&backups.archive(N2).join("backups"), "Z").pop();
+    let failed = newest();
     // A restart ends the pause of 15 minutes between two backups.
     backups.start_service(N2);
+    // The backup and its test restore run at a low priority, so each can take a minute beside other tests.
+    eventually("a new backup", 3 * SOON, || (newest() > failed).then_some(()));
     lab.await_printed(N1, "backup", "restored");
     lab.await_printed(N1, "backup --json", r#""state": "fine""#);
     lab.baton(N1, "status").says("Restorable:");
