@@ -3,14 +3,9 @@
 ARG base
 FROM ${base} AS bare
 
-ENV container=docker
-COPY rhel/programs.sh /opt/baton-lab/rhel/
-RUN /opt/baton-lab/rhel/programs.sh
-COPY conda /opt/baton-lab/conda
-COPY rhel /opt/baton-lab/rhel/
-COPY bare /opt/baton-lab/bare/
-RUN /opt/baton-lab/rhel/convert.sh /opt/baton-lab/conda && rm -r /opt/baton-lab/conda
-
-ENV LAB_FLAVOUR=rhel
+# Some engines compare all files after each instruction, so the installation comes last.
+ENV container=docker LAB_FLAVOUR=rhel
 STOPSIGNAL SIGRTMIN+3
 CMD ["/opt/baton-lab/bare/boot.sh"]
+COPY . /opt/baton-lab/
+RUN /opt/baton-lab/rhel/programs.sh && /opt/baton-lab/rhel/convert.sh /opt/baton-lab/conda && rm -r /opt/baton-lab/conda
