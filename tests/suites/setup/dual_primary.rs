@@ -23,6 +23,15 @@ fn two_writable_mariadb_servers_lose_nothing() {
     conflicts::resolve_first_write_of_n2(&nodes);
     let writers = start_writers(&nodes);
     go_through_faults(&nodes, &writers);
+    stop_and_compare(&nodes, &writers);
+}
+
+#[test]
+#[ignore = "release check"]
+fn a_mariadb_pair_is_stopped_node_by_node_without_a_failed_request() {
+    let (nodes, writers) = pair(Flavour::Trixie, "--address $VIP/24");
+    takeover::drained_stops(&nodes, &writers);
+    stop_and_compare(&nodes, &writers);
 }
 
 #[test]
@@ -30,6 +39,8 @@ fn two_writable_mariadb_servers_lose_nothing() {
 fn two_writable_mysql_servers_lose_nothing() {
     let (nodes, writers) = pair(Flavour::Sid, "--address $VIP/24");
     go_through_faults(&nodes, &writers);
+    takeover::drained_stops(&nodes, &writers);
+    stop_and_compare(&nodes, &writers);
     writers.resume();
     // The virtual IP returns to n1.
     nodes.run_on_n1("baton standby n2 --yes && baton unstandby n2");
@@ -133,8 +144,6 @@ fn go_through_faults(nodes: &Nodes, writers: &Clients) {
     await_pair(nodes, writers);
     schema::crossed_change_is_reported(nodes);
     await_pair(nodes, writers);
-    takeover::drained_stops(nodes, writers);
-    stop_and_compare(nodes, writers);
 }
 
 /// It outlives Pacemaker's own record of the crash.

@@ -81,7 +81,23 @@ END"#;
 
 #[test]
 fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
+    adopt_after_a_rollback(&Nodes::start(2, Flavour::Trixie));
+}
+
+#[test]
+#[ignore = "release check"]
+fn an_adopted_cluster_fails_over_and_is_backed_up() {
     let nodes = Nodes::start(2, Flavour::Trixie);
+    let adopt = adopt_after_a_rollback(&nodes);
+    assert!(nodes.run_on_n1(&adopt).contains("n1 is already the primary"));
+    a_failover_loses_nothing(&nodes);
+    systemd::return_to_n1(&nodes);
+    nodes.run_on_n1("baton verify");
+    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
+}
+
+/// Returns the command that has adopted the cluster.
+fn adopt_after_a_rollback(nodes: &Nodes) -> String {
     for node in ["n1", "n2"] {
         nodes.sh(node, OTHER_CLUSTER).expect(0);
     }
@@ -93,7 +109,7 @@ fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
     let told = nodes.run_on_n1(&format!("{}; [ $? = 1 ]", nodes.setup(2)));
     assert!(told.contains("--adopt"), "{told}");
 
-    let [adopt] = migration::prepare(&nodes, &["n1", "n2"], "Pacemaker with a promotable clone");
+    let [adopt] = migration::prepare(nodes, &["n1", "n2"], "Pacemaker with a promotable clone");
     nodes.sh("n1", BROKEN).expect(0);
     let told = words(&nodes.run_on_n1(&format!("({adopt}); [ $? = 2 ]")));
     assert!(told.contains("All nodes were rolled back"), "{told}");
@@ -106,16 +122,14 @@ fn a_cluster_with_the_mariadb_agent_of_heartbeat_is_adopted() {
     let began = Instant::now();
     eprintln!("{}", nodes.run_on_n1(&adopt));
     eprintln!("writes interrupted for {:?}", nodes.longest_gap(began));
-    assert!(nodes.run_on_n1(&adopt).contains("n1 is already the primary"));
     nodes.run_on_n1("mariadb --execute 'SELECT @@max_connections' | grep 222");
     nodes
         .sh("n2", "ls -d /var/lib/mysql/.baton/before-setup-*/first")
         .expect(0);
-    a_failover_loses_nothing(&nodes);
-
-    systemd::return_to_n1(&nodes);
-    nodes.run_on_n1("baton verify");
-    nodes.run_on_n1("baton backup setup /var/backups/baton && baton backup verify");
+    nodes.wait_for_writes();
+    nodes.stop_client();
+    nodes.await_all_writes("n2");
+    adopt
 }
 
 /// What keeps replication from starting, or would be lost, unless setup knows of it.

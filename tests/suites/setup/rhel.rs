@@ -45,7 +45,6 @@ fn two_rhel_nodes_become_a_cluster_that_their_firewalls_do_not_break() {
     }
     let codes = nodes.run_on_n1("baton doctor --json | grep '\"code\"' | grep -v -e single-fence-device -e no-backups");
     assert!(codes.lines().all(|line| line.contains("fencing-untested")), "{codes}");
-    assert!(!changes(&nodes, &setup));
 
     a_failover_loses_nothing(&nodes);
     let application = "mysql --user app --password=app --host $VIP --batch --execute 'SELECT @@hostname'";
@@ -64,7 +63,7 @@ fn two_rhel_nodes_become_a_cluster_that_their_firewalls_do_not_break() {
     nodes.run_on("n2", "systemctl is-active mysqld && systemctl is-enabled mysqld");
 }
 
-/// In CI, existing.rs has a rollback and used.rs has the drill.
+/// In CI, existing.rs has a rollback and tutorial.rs has the drill.
 #[test]
 #[ignore = "release check"]
 fn a_failed_setup_of_rhel_nodes_is_rolled_back_and_the_next_one_passes_its_drill() {
@@ -77,6 +76,7 @@ fn a_failed_setup_of_rhel_nodes_is_rolled_back_and_the_next_one_passes_its_drill
         assert!(printed.contains(part), "{printed}");
     }
     nodes.run_on_n1("baton doctor");
+    assert!(!changes(&nodes, &format!("{setup} --without-drill")));
 }
 
 /// By then n2 has its packages, and both firewalls are open.

@@ -94,8 +94,8 @@ fn ship_backups(nodes: &Nodes) {
     nodes.run_on("n2", "scp -rp /srv/restic n4:/srv && scp -p /etc/restic.* n4:/etc");
 }
 
-fn a_site_is_lost(flavour: Flavour) {
-    let nodes = &Nodes::start(4, flavour);
+/// Afterwards, n3 and n4 are standalone servers. Returns the cluster's last answer to [`ROWS`].
+fn lose_the_site(nodes: &Nodes) -> String {
     nodes.sql("n1", &schema());
     nodes.run_on_n1(&format!("{} --client $NET.13", nodes.setup(2)));
     nodes.write_to_vip();
@@ -117,6 +117,13 @@ fn a_site_is_lost(flavour: Flavour) {
     );
 
     run_recipe(nodes, "n4", RESTORE, "Restore on another machine");
+    assert_eq!(nodes.sql("n4", ROWS), rows);
+    rows
+}
+
+fn lose_the_site_and_set_up_a_new_cluster(flavour: Flavour) {
+    let nodes = &Nodes::start(4, flavour);
+    let rows = lose_the_site(nodes);
     let device = nodes.fence_device(&["n3", "n4"]);
     nodes.run_on("n3", "rm /etc/mysql/*.d/zz-remote.cnf");
     nodes.run_on(
@@ -129,11 +136,17 @@ fn a_site_is_lost(flavour: Flavour) {
 
 #[test]
 fn a_mariadb_site_is_lost_and_a_remote_replica_or_a_backup_replaces_it() {
-    a_site_is_lost(Flavour::Trixie);
+    lose_the_site(&Nodes::start(4, Flavour::Trixie));
 }
 
 #[test]
 #[ignore = "release check"]
-fn a_mysql_site_is_lost_and_a_remote_replica_or_a_backup_replaces_it() {
-    a_site_is_lost(Flavour::Sid);
+fn a_lost_mariadb_site_is_replaced_by_a_new_cluster() {
+    lose_the_site_and_set_up_a_new_cluster(Flavour::Trixie);
+}
+
+#[test]
+#[ignore = "release check"]
+fn a_lost_mysql_site_is_replaced_by_a_new_cluster() {
+    lose_the_site_and_set_up_a_new_cluster(Flavour::Sid);
 }

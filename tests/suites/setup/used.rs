@@ -14,25 +14,33 @@ struct Used {
     settings: String,
 }
 
-/// Starts without the cluster's packages.
 #[test]
 fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
-    let used = Used::start(Nodes::start_bare(2, Flavour::Trixie), TABLES);
+    let used = Used::start(Nodes::start(2, Flavour::Trixie), TABLES);
     let nodes = &used.nodes;
     let client = used.client;
-    used.check_refusals();
-    used.set_up(&nodes.setup(2).replace(" --without-drill", ""));
-    // The empty tables of `archive` take over a minute, and are compared in the release check.
-    nodes.run_on("n2", "baton verify app blog");
-    used.check_stalls();
-    systemd::check_own_unit(nodes, client);
+    used.set_up(&nodes.setup(2));
     systemd::check_dependent_unit(nodes, client);
-    systemd::check_pacemaker_stop(nodes, client);
     used.maintain();
     systemd::return_to_n1(nodes);
     members::check_rerun_with_sudo(nodes, &nodes.setup(2));
     members::check_removal_through_join(nodes, client);
     used.check_after_removal();
+}
+
+/// In CI, tutorial.rs installs the cluster's packages and runs the drill.
+#[test]
+#[ignore = "release check"]
+fn a_used_mariadb_server_gets_its_packages_passes_the_drill_and_survives_stalls() {
+    let used = Used::start(Nodes::start_bare(2, Flavour::Trixie), TABLES);
+    let nodes = &used.nodes;
+    used.check_refusals();
+    used.set_up(&nodes.setup(2).replace(" --without-drill", ""));
+    // The empty tables of `archive` take over a minute, and the next test compares them.
+    nodes.run_on("n2", "baton verify app blog");
+    used.check_stalls();
+    systemd::check_own_unit(nodes, used.client);
+    systemd::check_pacemaker_stop(nodes, used.client);
 }
 
 #[test]

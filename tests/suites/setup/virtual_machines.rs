@@ -35,11 +35,11 @@ const REPLACE_LIBRARY: &str = r#"library=$(realpath /usr/lib/*/libcrypto.so.3) &
 const PLAYBOOK: &str =
     "cd /root && ANSIBLE_PIPELINING=1 ansible-playbook --inventory inventory.yml playbook.yml </dev/null 2>&1";
 
-/// n3 is the application's host, and runs Ansible.
-fn start() -> Nodes {
+/// `image` is one of `vagrant/lab bare`. n3 is the application's host, and runs Ansible.
+fn start(image: &str) -> Nodes {
     let nodes = Nodes::reserve(3, Flavour::Trixie);
     nodes.lab(&["down"]);
-    nodes.lab(&["bare"]);
+    nodes.lab(&["bare", "--image", image]);
     nodes.run_on("n3", &format!("systemctl stop mariadb && {INSTALL} ansible-core"));
     let binary = must(lab::install::package()).join("baton");
     must(nodes.lab.feed(named("n3"), "cat >/root/baton", &binary));
@@ -60,10 +60,14 @@ fn start() -> Nodes {
         );
     }
     nodes.run_on_n1("! getent hosts n2");
+    nodes.start_client();
+    nodes.run_on_n1(&format!(
+        "{REPLACE_LIBRARY} && needrestart -b -r l | grep mariadb.service"
+    ));
     nodes
 }
 
-fn write_inventory(nodes: &Nodes) {
+fn write_inventory(nodes: &Nodes, setup_options: &str) {
     let fence = nodes.fence_device(&BOTH);
     nodes.run_on(
         "n3",
@@ -75,27 +79,44 @@ baton:
     baton_binary: baton
     baton_address: $VIP/24
     baton_fence_devices: ['{fence}']
-    baton_options: [--client, $NET.13]
+    baton_options: [{setup_options}]
 END"
         ),
     );
 }
 
 #[test]
-fn the_playbook_builds_a_cluster_on_virtual_machines_as_they_come() {
-    let nodes = start();
-    nodes.start_client();
-    nodes.run_on_n1(&format!(
-        "{REPLACE_LIBRARY} && needrestart -b -r l | grep mariadb.service"
-    ));
+fn the_playbook_builds_a_cluster_on_virtual_machines() {
+    let nodes = start("preinstalled");
+    run_playbook(&nodes, "--client, $NET.13, --without-drill");
+    assert_only_fencing_is_untested(&nodes);
+    assert!(!changes(&nodes, "baton tune"));
 
+    needrestart_leaves_the_cluster_alone(&nodes);
+    the_application_survives_a_failover(&nodes);
+    firewall_rules_are_checked_and_taken_back(&nodes);
+}
+
+/// The drill reboots n2, so cloud-init takes n1 out of its /etc/hosts.
+#[test]
+#[ignore = "release check"]
+fn the_playbook_installs_the_packages_and_passes_the_drill_on_virtual_machines() {
+    let nodes = start("bare");
     let by_address = nodes.setup(2).replace("setup n1 n2", "setup $NET.11 $NET.12");
     let refusal = nodes.sh("n1", &by_address).expect(1).stdout;
     let locked_out = format!("n2: ufw does not admit {}.13 to TCP 3306", nodes.network());
     assert!(refusal.contains(&locked_out), "{refusal}");
 
-    // The drill reboots n2, so cloud-init takes n1 out of its /etc/hosts.
-    write_inventory(&nodes);
+    run_playbook(&nodes, "--client, $NET.13");
+    nodes.run_on_n1("baton doctor");
+
+    the_application_survives_a_failover(&nodes);
+    commands_report_their_changes(&nodes);
+}
+
+/// A second run must change nothing.
+fn run_playbook(nodes: &Nodes, setup_options: &str) {
+    write_inventory(nodes, setup_options);
     let starts = || nodes.run_on_n1("journalctl --unit mariadb | grep --count 'ready for connections'");
     let before = starts();
     nodes.run_on("n3", PLAYBOOK);
@@ -107,15 +128,14 @@ fn the_playbook_builds_a_cluster_on_virtual_machines_as_they_come() {
     );
     let second_run = nodes.run_on("n3", PLAYBOOK);
     assert_eq!(second_run.matches(" changed=0 ").count(), 2, "{second_run}");
-    nodes.run_on_n1("baton doctor");
+}
 
-    needrestart_leaves_the_cluster_alone(&nodes);
-    a_failover_loses_nothing(&nodes);
+/// n1 is primary, and n2 is afterwards.
+fn the_application_survives_a_failover(nodes: &Nodes) {
+    a_failover_loses_nothing(nodes);
     let application = "mariadb --user app --password=app --host $VIP --batch --execute 'SELECT @@hostname'";
     assert!(nodes.run_on("n3", application).contains("n2"));
     nodes.recover();
-    commands_report_their_changes(&nodes);
-    firewall_rules_are_checked_and_taken_back(&nodes);
 }
 
 fn needrestart_leaves_the_cluster_alone(nodes: &Nodes) {

@@ -154,23 +154,23 @@ impl Site<'_> {
 }
 
 #[test]
-fn wordpress_keeps_its_comments_and_uploads_through_failovers() {
+fn wordpress_keeps_its_comments_and_uploads_through_a_power_cut() {
     let nodes = Nodes::start(2, Flavour::Trixie);
     let mut site = install_wordpress(&nodes);
     site.post("before-setup");
     build_cluster(&mut site);
     check_key(&nodes);
-    check_shutdown(&mut site);
     check_power_cut(&mut site);
 }
 
 #[test]
 #[ignore = "release check"]
-fn wordpress_survives_a_broken_apache_and_runs_behind_haproxy() {
+fn wordpress_survives_a_shutdown_and_a_broken_apache_and_runs_behind_haproxy() {
     let nodes = Nodes::start(2, Flavour::Trixie);
     let mut site = install_wordpress(&nodes);
     site.post("before-setup");
     build_cluster(&mut site);
+    check_shutdown(&mut site);
     let [there_and_back] = scripts(&nodes, PAGE, "6. Test it");
     nodes.run_on_n1(&there_and_back);
     check_broken_services(&mut site);

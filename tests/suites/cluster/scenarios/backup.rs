@@ -153,7 +153,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "rebuild-from-busy-replica",
         story: "a node is rebuilt from a replica whose parallel applier is busy",
-        runs: &[test(MARIADB, 3)],
+        runs: &[release(MARIADB, 3)],
         bound: 5,
         script: &[step!(Primary, "rebuild_from_busy_replica {replica} {sibling}")],
     },

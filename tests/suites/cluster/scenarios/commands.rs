@@ -195,7 +195,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "baton-restart",
         story: "a changed parameter and new server defaults are applied with one command",
-        runs: &[test(MARIADB, 2), release(MYSQL_8_0, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_8_0, 2)],
         bound: 5,
         script: &[
             Shell(Replica, RESTART_IF_STARTED_BY_HAND),

@@ -18,12 +18,11 @@ macro_rules! call {
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "daily-commands",
-        story: "parameters are validated and changed, dry runs change nothing, and the database is stopped and started",
+        story: "parameters are validated and changed, and the database is stopped and started",
         runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 2,
         script: &[
             call!(Primary, "refusals_and_dry_runs {replica}"),
-            call!(Primary, "every_dry_run {replica}"),
             call!(Replica, "set_and_reset"),
             Expect(NoFailover(1)),
             CleanUp,
@@ -31,6 +30,13 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(APrimary),
             Expect(Prints(Primary, "baton history 1", &[any_family("orderly shutdown")])),
         ],
+    },
+    Scenario {
+        name: "every-dry-run",
+        story: "no dry run changes anything, and each refuses what its command refuses",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 2,
+        script: &[call!(Primary, "every_dry_run {replica}"), Expect(NoFailover(1))],
     },
     Scenario {
         name: "dual-daily-commands",

@@ -5,7 +5,7 @@
 
 use lab::family::{Family, PerFamily, any_family};
 
-use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release, test};
+use super::{KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_8_4, MYSQL_9, Scenario, release};
 use crate::script::Expect::{Healthy, NewPrimary, PrimaryOn, Prints, Says};
 use crate::script::Step::{
     self, Baton, CleanUp, Cluster, Expect, In, Measure, Move, Pause, Resume, Shell, Steps, Write,
@@ -70,7 +70,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "disk-full",
         story: "the primary's disk is full",
-        runs: &[test(MARIADB, 3), release(MYSQL_8_4, 3)],
+        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 12,
         script: &[
             // baton would make room by deleting what an earlier scenario's rebuild has kept.

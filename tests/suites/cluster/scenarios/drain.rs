@@ -30,7 +30,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         story: "a switchover from another node, and a standby from the primary's own: no request fails",
         runs: &[
             test(MARIADB, 2),
-            test(MYSQL_9, 2),
+            release(MYSQL_9, 2),
             release(MYSQL_8_4, 3),
             release(MYSQL_8_0, 2),
             release(DEBIAN_12, 2),

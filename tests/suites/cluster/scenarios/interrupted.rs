@@ -5,7 +5,7 @@ use lab::family::{PerFamily, any_family};
 
 use super::disk::{BACK_TO_OLD_DISK, ONTO_SMALL_DISK};
 use super::rebuild::FORGET_OLD;
-use super::{MARIADB, MYSQL_9, Scenario, release, test};
+use super::{MARIADB, MYSQL_9, Scenario, release};
 use crate::script::Expect::{APrimary, Healthy, PrimaryOn, Prints};
 use crate::script::Step::{self, Baton, CleanUp, Expect, Hit, Shell, Sql};
 use crate::script::Who::{Primary, Replica, Sibling};
@@ -76,7 +76,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "restart-interrupted",
         story: "a rolling restart is killed with the replica in standby, and its continuation loses its terminal",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
         bound: 3,
         script: &[call!(Primary, "finish_restart {replica}"), Expect(PrimaryOn(Replica))],
     },

@@ -172,7 +172,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-slow-start-and-stop",
         story: "the primary's server crashes and serves again while the replica is still starting, and while it is still stopping",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2), release(DEBIAN_12, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2), release(DEBIAN_12, 2)],
         bound: 20,
         script: &[
             SLOW_START,

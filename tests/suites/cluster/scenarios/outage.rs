@@ -5,7 +5,6 @@ use lab::family::{Family, PerFamily, any_family};
 
 use super::{
     EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, Scenario, release,
-    test,
 };
 use crate::script::Expect::{APrimary, NewPrimary, Nobody, Prints, Says};
 use crate::script::Step::{Cluster, Expect, Hit, In, Measure, Shell, Write};
@@ -21,7 +20,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "outage-primary-comes-last",
         story: "a replica is lost, then the others; the one that is behind is the first to come back",
-        runs: &[test(MARIADB, 3), release(MYSQL_8_4, 3)],
+        runs: &[release(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 20,
         script: &[
             FENCED_NODES_STAY_OFF,

@@ -57,7 +57,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-primary-off-without-delay",
         story: "the primary's node loses power: the replica skips a fencing delay of an hour",
-        runs: &[test(MARIADB, 2), release(MYSQL_9, 2), release(DEBIAN_12, 2)],
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2), release(DEBIAN_12, 2)],
         bound: 10,
         script: &[
             Cluster("crm_attribute --name priority-fencing-delay --update 3600s"),

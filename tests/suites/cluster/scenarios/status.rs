@@ -5,7 +5,7 @@ use lab::family::{PerFamily, any_family};
 
 use super::{
     DEBIAN_12, EARLY_FALLBACK, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, LATE_FALLBACK, MARIADB, MYSQL_8_4, MYSQL_9,
-    Scenario, release, soak, test,
+    Scenario, release, soak,
 };
 use crate::script::Expect::{APrimary, CaughtUp, NewPrimary, PrimaryOn, Prints, Verdict};
 use crate::script::Step::{self, Baton, CleanUp, Cluster, Expect, Hit, Leave, Measure, Session, Shell, Sql, Write};
@@ -172,7 +172,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "status-mistyped-setting",
         story: "a replica's option file has a typo: doctor and restart find it beforehand, status after a crash, and the start is retried",
-        runs: &[test(MARIADB, 2), soak(MARIADB, 3), release(MYSQL_8_4, 3)],
+        runs: &[release(MARIADB, 2), soak(MARIADB, 3), release(MYSQL_8_4, 3)],
         bound: 3,
         script: &[
             Shell(Replica, MISTYPE),
@@ -205,7 +205,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "fail-count-left-behind",
         story: "a cleanup has erased a failed start but not its fail count, which keeps the server stopped",
-        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2), release(DEBIAN_12, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2), release(DEBIAN_12, 2)],
         bound: 3,
         script: &[
             Shell(
