@@ -53,7 +53,7 @@ MSRV = $(shell sed -nE 's/^rust-version = "(.*)"/\1.0/p' Cargo.toml | cut -d . -
 msrv: ## check that baton compiles with the rust-version of Cargo.toml; installs that toolchain if missing
 	toolchain=$$(tests/tools/install rust $(MSRV)) && PATH=$$toolchain:$$PATH cargo check --locked --target-dir target/msrv
 
-test: ## run the quick tests, with real failovers on a MariaDB pair: about ten minutes; installs missing tools
+test: ## run the quick tests, with real failovers on MariaDB pairs: about ten minutes; installs missing tools
 	tests/tools/run test
 
 test-cluster: ## run the other tests of CI: every feature on real clusters, and MySQL; installs missing tools
