@@ -144,7 +144,7 @@ fn needrestart_leaves_the_cluster_alone(nodes: &Nodes) {
         (cluster, nodes.run_on_n1("systemctl show --property MainPID ssh"))
     };
     let before = processes();
-    nodes.run_on_n1(&format!("{REPLACE_LIBRARY} && apt-get install --yes strace"));
+    nodes.run_on_n1(&format!("{REPLACE_LIBRARY} && apt-get reinstall --yes strace"));
     let after = processes();
     assert_eq!(after.0, before.0);
     assert_ne!(after.1, before.1, "needrestart did nothing at all");
