@@ -2,8 +2,9 @@
 
 use super::completeness::with_epoch;
 use super::repair::is_harmless;
+use crate::mysql::gtid::mariadb::GtidList;
 use crate::mysql::gtid::{GtidState, Position};
-use crate::mysql::state::{Epoch, EpochId, Record, Server, Transaction};
+use crate::mysql::state::{Damage, Epoch, EpochId, Record, Server, Transaction};
 
 /// A transaction that this node has and the primary lacks.
 pub(crate) struct Extra {
@@ -91,6 +92,19 @@ pub(crate) fn compare(mine: &Server, record: &Record, primary: &Server, epoch: &
     arrived_late(&lacking, record, epoch).then_some((replicated, Surplus::ReceivedLate))
 }
 
+/// The GTIDs beyond `replicated` that the binary log must have a transaction for.
+///
+/// When MariaDB's crash recovery truncates the log, it keeps the GTIDs of the transactions that InnoDB had not flushed. Those are
+/// in neither the log nor the tables, and were archived before the start.
+pub(crate) fn expected_in_binlog(mine: &GtidState, replicated: &GtidState, record: &Record, epoch: &Epoch) -> Position {
+    let mut expected = replicated.lacks(&mine.executed());
+    let has_lost_unflushed = record.dropped_tail && record.damage == Some(Damage::Tables);
+    if has_lost_unflushed && was_succeeded(record, epoch) {
+        expected.list = GtidList::default();
+    }
+    expected
+}
+
 /// None if one of them may be the only copy of a committed change.
 pub(crate) fn judge(extras: &[Extra], record: &Record, epoch: &Epoch, memory_tables: &[String]) -> Option<Surplus> {
     let changes = || {
@@ -145,6 +159,41 @@ mod tests {
             };
             let is_late = arrived_late(&at(lacking), &record, &epoch);
             assert_eq!(is_late, expected, "{received} {lacking} {epoch:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_truncation_after_unflushed_commits_explains_gtids_that_the_binary_log_lacks() {
+        let state = |text: &str| {
+            let position = Position::parse(text).unwrap();
+            let mut state = GtidState::default();
+            state.add(&position);
+            state.mariadb.history = position.list;
+            state
+        };
+        let mysql = |numbers| format!("3e11fa47-71ca-11e1-9e33-c80aa9429562:{numbers}");
+        for (dropped_tail, damage, proven, expected) in [
+            (true, Some(Damage::Tables), true, ""),
+            (true, Some(Damage::Tables), false, "0-1-9"),
+            (true, None, true, "0-1-9"),
+            (false, Some(Damage::Tables), true, "0-1-9"),
+        ] {
+            let record = Record {
+                epoch: Some(ended()),
+                dropped_tail,
+                damage,
+                ..Record::default()
+            };
+            let epoch = Epoch {
+                number: 5,
+                proven,
+                ancestry: Some(ended().ancestry_of_child()),
+                ..Epoch::default()
+            };
+            let on_mariadb = expected_in_binlog(&state("0-1-9"), &state("0-1-7"), &record, &epoch);
+            assert_eq!(on_mariadb.to_string(), expected, "{record:?} {epoch:?}");
+            let on_mysql = expected_in_binlog(&state(&mysql("1-9")), &state(&mysql("1-7")), &record, &epoch);
+            assert_eq!(on_mysql.to_string(), mysql("8-9"), "{record:?} {epoch:?}");
         }
     }
 

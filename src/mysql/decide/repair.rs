@@ -74,15 +74,16 @@ pub(crate) fn without_errant(server: &Server, record: &Record) -> Option<GtidSta
     (!clean.covers(&server.own_transactions())).then_some(clean)
 }
 
-/// Whether `found` lists every transaction that `now` has beyond `clean`. It comes from the binary log files since `start`.
+/// Whether `found` lists every logged transaction beyond `clean`, and reaches `expected`. It comes from the binary log files since
+/// `start`.
 ///
 /// MariaDB's sequence numbers do not tell how many there are: a local transaction skips the numbers of those being applied.
-pub(crate) fn is_every_errant(found: &[Transaction], start: &Position, clean: &GtidState, now: &GtidState) -> bool {
+pub(crate) fn is_every_errant(found: &[Transaction], start: &Position, clean: &GtidState, expected: &Position) -> bool {
     let mut logged = Position::default();
     for transaction in found {
         logged = logged.union(&transaction.gtid);
     }
-    clean.covers(start) && logged.reaches(&clean.lacks(&now.executed()))
+    clean.covers(start) && logged.reaches(expected)
 }
 
 /// Whether a transaction certainly changed no row and no definition. `memory_tables` are quoted as the server logs them.

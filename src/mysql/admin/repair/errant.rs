@@ -48,7 +48,8 @@ impl Replica {
         if reset_costs_proof(&server) {
             return Ok(None);
         }
-        let Some(found) = self.read_errant(&server, &clean)? else {
+        let expected = clean.lacks(&server.gtids.executed());
+        let Some(found) = self.read_errant(&server, &clean, &expected)? else {
             return Ok(None);
         };
         let found: Vec<Transaction> = found.into_iter().map(|(_, transaction)| transaction).collect();
@@ -74,11 +75,13 @@ impl Replica {
             .collect())
     }
 
-    /// The errant transactions with their files, oldest first; none if some of them are in a purged or unreadable binary log.
+    /// The errant transactions with their files, oldest first; none if some of them are in a purged or unreadable binary log, or
+    /// they do not reach `expected`.
     pub(super) fn read_errant(
         &self,
         server: &Server,
         clean: &GtidState,
+        expected: &Position,
     ) -> Result<Option<Vec<(PathBuf, Transaction)>>> {
         let own = server.own_transactions();
         let is_errant = |transaction: &Transaction| {
@@ -93,7 +96,7 @@ impl Replica {
             let (Ok(start), Ok(more)) = (start, more) else { break };
             found.splice(..0, more.into_iter().map(|transaction| (file.clone(), transaction)));
             let transactions: Vec<Transaction> = found.iter().map(|(_, transaction)| transaction.clone()).collect();
-            if is_every_errant(&transactions, &start.into(), clean, &server.gtids) {
+            if is_every_errant(&transactions, &start.into(), clean, expected) {
                 return Ok(Some(found));
             }
         }

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use super::{QUERY_TIMEOUT, Replica};
 use crate::cluster::key::state_directory;
 use crate::error::Result;
-use crate::mysql::decide::dispensable::{Extra, Origin, Surplus, compare, is_covered, judge, was_succeeded};
+use crate::mysql::decide::dispensable::{
+    Extra, Origin, Surplus, compare, expected_in_binlog, is_covered, judge, was_succeeded,
+};
 use crate::mysql::node::{ClusterState, Store};
 use crate::mysql::server::{binlog_copy, log_events, log_files, observe};
 use crate::mysql::state::{Damage, Record};
@@ -42,7 +44,8 @@ impl Replica {
         if replicated.covers(&server.own_transactions()) {
             return Ok(Some(surplus));
         }
-        let Some(found) = self.read_errant(&server, &replicated)? else {
+        let expected = expected_in_binlog(&server.gtids, &replicated, &record, &epoch);
+        let Some(found) = self.read_errant(&server, &replicated, &expected)? else {
             return Ok(None);
         };
         let (files, origin) = self.logs_of_promoted_process(Path::new(&server.binlog_base), &record)?;

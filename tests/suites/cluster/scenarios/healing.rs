@@ -4,7 +4,7 @@ use lab::family::{Family, PerFamily, any_family};
 
 use super::errant::REPLICA_HAS_REJOINED;
 use super::{EARLY_FALLBACK, LATE_FALLBACK, MARIADB, MYSQL_8_0, MYSQL_8_4, MYSQL_9, Scenario, release, soak, test};
-use crate::script::Expect::{APrimary, CaughtUp, Healthy, NewPrimary, Prints};
+use crate::script::Expect::{APrimary, CaughtUp, Healthy, NewPrimary, Prints, Says};
 use crate::script::Step::{self, CleanUp, Cluster, Expect, In, Measure, Pause, Resume, Shell, Sql, Steps};
 use crate::script::Who::{Primary, Replica, Sibling, Successor};
 
@@ -63,6 +63,18 @@ const CRASH_DURING_DROP: PerFamily = any_family(
     while test -e /var/lib/mysql/dropped/t2.frm; do :; done
     kill -KILL "$server""#,
 );
+const STOP_FLUSHING: PerFamily =
+    any_family("SET GLOBAL innodb_flush_log_at_trx_commit = 0; SET GLOBAL innodb_flush_log_at_timeout = 2700");
+/// Two commits reach no replica. The new table flushes the first to the redo log, and the second is only in the binary log.
+const CRASH_WITH_UNFLUSHED_TAIL: PerFamily = any_family(concat!(
+    cut_replication!(),
+    r#"$client -e 'INSERT INTO app.writes VALUES (4000000001, 7)' >/dev/null 2>&1 &
+    until $client -Ne "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'" | grep -q '[1-9]'; do sleep 0.02; done
+    $client -e 'SET sql_log_bin = 0; CREATE TABLE app.flushed (id INT PRIMARY KEY)'
+    $client -e 'INSERT INTO app.writes VALUES (4000000002, 7)' >/dev/null 2>&1 &
+    sleep 0.4
+    pkill -KILL --exact 'mariadbd|mysqld'"#
+));
 const REJOINED_IN_PLACE: PerFamily = any_family(
     "stat --format '%i %W' /var/lib/mysql/ibdata1 | diff /run/data-identity - || \
      { grep -E 'cannot roll back|removing the unrep|demote ended' /var/log/pacemaker/pacemaker.log | tail -1; false; }",
@@ -168,6 +180,23 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Expect(Healthy),
             // MariaDB cannot undo the production workload's schema changes.
             In(Family::MySql, &[Shell(Primary, REJOINED_IN_PLACE)]),
+        ],
+    },
+    Scenario {
+        name: "crash-with-unflushed-tail",
+        story: "a primary that does not flush its redo log crashes with transactions that no replica has, and rebuilds itself",
+        runs: &[release(MARIADB, 2), release(MYSQL_9, 2)],
+        bound: 10,
+        script: &[
+            Sql(Primary, STOP_FLUSHING),
+            Expect(Says(Primary, any_family("a host crash may lose"))),
+            Pause,
+            Shell(Primary, CRASH_WITH_UNFLUSHED_TAIL),
+            Resume,
+            Expect(NewPrimary),
+            CleanUp,
+            Expect(Prints(Successor, LAST_REPAIR, &[any_family("{primary} rebuilt")])),
+            Expect(Healthy),
         ],
     },
     Scenario {

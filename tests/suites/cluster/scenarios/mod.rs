@@ -114,7 +114,7 @@ impl Scenario {
             // Doctor and verify rightly object to the workload's MEMORY table.
             "doctor" | "rows-compared" => false,
             // These scripts log in while commits wait, which the workload's account changes prevent on MySQL.
-            "ten-crashes" | "crashes-after-commit" | "replica-ahead-after-crash" => false,
+            "ten-crashes" | "crashes-after-commit" | "replica-ahead-after-crash" | "crash-with-unflushed-tail" => false,
             // Their disks, packets and copy rates are too small for it.
             "both-disks-full" | "receiver-fails" | "rebuild-canceled" | "self-healing-canceled" => false,
             // The workload writes faster than its link carries.
