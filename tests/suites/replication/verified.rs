@@ -76,7 +76,9 @@ fn each_kind_of_difference_is_named(lab: &Lab) {
         .says("WHERE `customer`='O\\'N4' AND `line`='9999'")
         .says("baton rebuild n2")
         .says("--from n1");
-    assert!(!printed.text().contains("flag"), "{}", printed.text());
+    // A progress line names whichever table is being compared after each 10 s.
+    let findings = printed.text().replace("shop.flag, table 4 of 5", "");
+    assert!(!findings.contains("flag"), "{}", printed.text());
 }
 
 fn a_replica_that_differs_is_no_donor(lab: &Lab) {
