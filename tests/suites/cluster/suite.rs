@@ -76,9 +76,10 @@ fn under_production_workload() -> Vec<Trial> {
         megabytes: Workload::SMALL,
     };
     let mut tests = Vec::new();
-    for flavour in [Flavour::Trixie, Flavour::Sid] {
+    // On MySQL, the workload needs both cores for itself, and so takes as long as four other tests.
+    for (tier, flavour) in [(Tier::Test, Flavour::Trixie), (Tier::Release, Flavour::Sid)] {
         let shape = Shape::new(flavour, 2);
-        tests.push(trial(format!("production::{shape}"), Tier::Test, move |name| {
+        tests.push(trial(format!("production::{shape}"), tier, move |name| {
             in_own_lab(name, shape, |screen, lab| {
                 production::run(screen, lab, workload(flavour))
             })

@@ -5,6 +5,8 @@ use super::*;
 const SETTINGS: &str = "SELECT @@max_connections, @@max_user_connections, @@max_allowed_packet, @@innodb_buffer_pool_size, \
     @@sql_mode, @@system_time_zone, @@datadir, @@tmpdir, @@port, @@log_bin_basename";
 const TABLES: u32 = 1300;
+/// Each table slows down every copy and every start of a server, so CI leaves the full number to the release check.
+const TABLES_IN_CI: u32 = 20;
 const BLOG_PASSWORD: &str = "Blog-pass-1";
 
 struct Used {
@@ -16,7 +18,7 @@ struct Used {
 
 #[test]
 fn a_used_mariadb_server_becomes_a_cluster_and_leaves_it() {
-    let used = Used::start(Nodes::start(2, Flavour::Trixie), TABLES);
+    let used = Used::start(Nodes::start(2, Flavour::Trixie), TABLES_IN_CI);
     let nodes = &used.nodes;
     let client = used.client;
     used.set_up(&nodes.setup(2));
@@ -54,7 +56,6 @@ fn a_used_mariadb_server_is_rolled_back_rebooted_backed_up_and_gets_a_third_node
     back_up_and_add_a_node(&used);
 }
 
-/// In CI, the production workload takes a used MySQL server through setup, a switchover and `baton verify`.
 #[test]
 #[ignore = "release check"]
 fn a_used_mysql_server_is_maintained_rebooted_backed_up_gets_a_third_node_and_leaves() {

@@ -55,7 +55,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         name: "grant-without-replica",
         story: "an account statement waits for an acknowledgement while it holds the privilege lock: the primary continues alone",
         runs: &[
-            test(MARIADB, 2),
+            release(MARIADB, 2),
             test(MYSQL_9, 2),
             release(MYSQL_8_0, 2),
             soak(MYSQL_8_4, 3),

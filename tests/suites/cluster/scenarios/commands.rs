@@ -141,7 +141,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "baton-pause",
         story: "the primary's node is put in standby for an upgrade, and taken out of it",
-        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 5,
         script: &[
             Shell(Primary, ASKED),

@@ -113,7 +113,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "services-restarted-in-turn",
         story: "Corosync is restarted on the primary before the replica has rejoined; the primary waits for a switchover",
-        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 3,
         script: &[call!(Primary, "restart_services {replica}"), Expect(PrimaryOn(Replica))],
     },

@@ -5,7 +5,7 @@ use lab::family::{ACKNOWLEDGING, Family, PerFamily, any_family};
 
 use super::{
     DEBIAN_12, FENCED_NODES_REBOOT, FENCED_NODES_STAY_OFF, KEEP_REPLICA_AWAY, LET_REPLICA_COME, MARIADB, MYSQL_9,
-    QUICK_FENCING, SLOW_FENCING, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, soak, test,
+    QUICK_FENCING, SLOW_FENCING, Scenario, WITH_SELF_HEALING, WITHOUT_SELF_HEALING, release, soak,
 };
 use crate::script::Expect::{
     APrimary, Answers, CaughtUp, Healthy, NewPrimary, NoFailover, Nobody, Off, PrimaryOn, Prints, Says, Verdict,
@@ -293,7 +293,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "pair-replica-cannot-fence",
         story: "the fence device fails on the replica and moves to the primary: status reports that until it works there again",
-        runs: &[test(MARIADB, 2), soak(MYSQL_9, 2)],
+        runs: &[release(MARIADB, 2), soak(MYSQL_9, 2)],
         bound: 2,
         script: &[
             Shell(
