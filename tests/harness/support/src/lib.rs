@@ -297,9 +297,10 @@ pub fn unique(prefix: &str) -> String {
     format!("{prefix}-{}-{count}", std::process::id())
 }
 
-/// A directory that every account may enter, removed at the end.
+/// A directory that every account may enter, removed at the end. It is in `BATON_TEST_TMP`, or else in /tmp.
 pub fn scratch() -> TempDir {
-    let directory = TempDir::with_prefix_in("baton-test-", "/tmp").unwrap();
+    let parent = std::env::var_os("BATON_TEST_TMP").unwrap_or_else(|| "/tmp".into());
+    let directory = TempDir::with_prefix_in("baton-test-", parent).unwrap();
     std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
     directory
 }
