@@ -1,8 +1,14 @@
 //! The words that scenarios are written in: who, what is done to them, and what must come of it. Data only.
 
+use std::time::Duration;
+
 use lab::family::{Family, PerFamily};
 use lab::slow::Slowness;
 use lab::{Fault, Node};
+use support::wait::scaled;
+
+/// How long a command on a node waits for a condition, as in `timeout {timeout} sh -c 'until ...'`.
+const SHELL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A role in a scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -150,7 +156,7 @@ impl Roles {
         }
     }
 
-    /// Puts names in the place of roles.
+    /// Replaces each role with its node's name, and `{timeout}` with the scaled [`SHELL_TIMEOUT`] in seconds.
     pub(crate) fn fill(&self, text: &str) -> String {
         let roles = [
             ("{primary}", Who::Primary),
@@ -158,7 +164,8 @@ impl Roles {
             ("{sibling}", Who::Sibling),
             ("{successor}", Who::Successor),
         ];
-        roles.into_iter().fold(text.to_owned(), |text, (role, who)| {
+        let text = text.replace("{timeout}", &scaled(SHELL_TIMEOUT).as_secs().to_string());
+        roles.into_iter().fold(text, |text, (role, who)| {
             text.replace(role, &self.node(who).to_string())
         })
     }

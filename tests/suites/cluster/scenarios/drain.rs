@@ -16,12 +16,12 @@ const LARGE_TRANSACTION: PerFamily = any_family(
 const RUN_EMOJI_STATEMENT: PerFamily = any_family(
     r#"client=$(command -v mariadb || command -v mysql)
     $client --default-character-set=utf8mb4 -e "START TRANSACTION WITH CONSISTENT SNAPSHOT; SELECT '🙂', SLEEP(600)" >/dev/null 2>&1 &
-    timeout 60 sh -c "until $client -e 'SHOW PROCESSLIST' | grep 'User sleep.*600'; do sleep 0.1; done""#,
+    timeout {timeout} sh -c "until $client -e 'SHOW PROCESSLIST' | grep 'User sleep.*600'; do sleep 0.1; done""#,
 );
 /// The open transaction keeps the command in its drain.
 const KILL_WHILE_HOLDING: PerFamily = any_family(
     "baton switchover {replica} --yes & \
-     timeout 60 sh -c 'until nft list chain inet baton_hold input; do sleep 0.05; done' >/dev/null 2>&1 && kill -KILL $!",
+     timeout {timeout} sh -c 'until nft list chain inet baton_hold input; do sleep 0.05; done' >/dev/null 2>&1 && kill -KILL $!",
 );
 
 pub(super) const SCENARIOS: &[Scenario] = &[

@@ -19,7 +19,7 @@ const fn purge(who: Who) -> Step {
 }
 
 const AWAIT_COPY: PerFamily = any_family(
-    "touch /tmp/begun && timeout 60 sh -c 'until find /var/lib/mysql/.baton/new -newer /tmp/begun | grep .; do sleep 0.02; done' 2>/dev/null",
+    "touch /tmp/begun && timeout {timeout} sh -c 'until find /var/lib/mysql/.baton/new -newer /tmp/begun | grep .; do sleep 0.02; done' 2>/dev/null",
 );
 
 pub(super) const SCENARIOS: &[Scenario] = &[Scenario {
