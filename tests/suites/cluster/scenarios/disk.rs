@@ -22,6 +22,12 @@ pub(super) const ONTO_SMALL_DISK: PerFamily = any_family(
 pub(super) const ENLARGE_DISK: PerFamily =
     any_family("mount -o remount,size=$(($(df --block-size=1M --output=size /mnt | tail -1) + 400))m /mnt");
 const FILL_DISK: PerFamily = any_family("cat /dev/zero >/var/lib/mysql/filler || test -s /var/lib/mysql/filler");
+/// The local disk begins to fill only after the login, which can take seconds. If one disk had room for that long, it would get the
+/// primary role.
+const FILL_BOTH_DISKS: PerFamily = any_family(
+    "ssh {primary} 'echo connected; cat /dev/zero >/var/lib/mysql/filler' | \
+     { read -r line; cat /dev/zero >/var/lib/mysql/filler; cat; }",
+);
 const MAKE_ROOM: PerFamily = any_family("rm /var/lib/mysql/filler");
 /// What was there before comes back, and is behind.
 pub(super) const BACK_TO_OLD_DISK: PerFamily = any_family("umount --lazy /var/lib/mysql && umount --lazy /mnt");
@@ -115,12 +121,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
             Shell(Replica, KEEP_OLD_DATA),
             Shell(Primary, NOTE_SERVER),
             Shell(Replica, NOTE_SERVER),
-            Shell(
-                Replica,
-                any_family(
-                    "ssh {primary} 'cat /dev/zero >/var/lib/mysql/filler' & cat /dev/zero >/var/lib/mysql/filler; wait",
-                ),
-            ),
+            Shell(Replica, FILL_BOTH_DISKS),
             // Each write that times out leaves a blocked session. Like a pool, the clients stop short of max_connections.
             Write(4),
             Pause,
