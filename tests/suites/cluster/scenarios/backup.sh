@@ -35,6 +35,14 @@ eventually() {
     timeout 90 sh -c "until $1; do sleep 0.5; done"
 }
 
+# PID COMMAND: the same, and fails if that process ends first. Under full load, a backup or a replay has no time limit.
+before_end_of() {
+    until sh -c "$2"; do
+        kill -0 "$1"
+        sleep 0.5
+    done
+}
+
 # After a cleanup, a parameter change makes Pacemaker promote the primary again, and show none meanwhile. The lock makes that last.
 change_parameter() {
     flock --no-fork /run/baton/db.role.lock sleep 45 >/dev/null 2>&1 &
@@ -148,12 +156,17 @@ load_random_rows() {
     yes 'INSERT INTO large (contents) SELECT RANDOM_BYTES(1000) FROM digits a, digits b, digits c;' | head -"$1" | "$client" bulk
 }
 
+# NODE KIND: prints a command that succeeds while status shows this work.
+work_check() {
+    printf '%s' "baton status --json | tr -d ' \n' | grep -qF '{\"node\":\"$1\",\"kind\":\"$2\"'"
+}
+
 # NODE KIND...: waits until this node's status shows all these kinds of work there, one after the other.
 await_work() {
     node=$1
     shift
     for kind; do
-        eventually "baton status --json | tr -d ' \n' | grep -qF '{\"node\":\"$node\",\"kind\":\"$kind\"'"
+        eventually "$(work_check "$node" "$kind")"
     done
 }
 
@@ -166,7 +179,7 @@ watch_backup_and_copy() {
     baton backup setup $directory --verify-hours 0 --ship 'until test -e /run/shipped; do sleep 0.2; done' &
     setup=$!
     await_work "$1" backup
-    await_work "$(crm_node --name)" receive-backup
+    before_end_of $setup "$(work_check "$(crm_node --name)" receive-backup)"
     wait $setup
     await_work "$1" shipping
     baton status | grep "^Running on $1 since .*: the shipping command.$"
@@ -180,7 +193,7 @@ watch_backup_and_copy() {
 watch_restore() {
     baton restore --until latest --table bulk.small --yes &
     restore=$!
-    eventually "ssh $1 baton status | grep -q ': a restore into the primary.$'"
+    before_end_of $restore "ssh $1 baton status | grep -q ': a restore into the primary.$'"
     kill -KILL $restore
     eventually "ssh $1 baton status --json | tr -d ' \n' | grep -qF '\"work\":[]'"
     baton restore --until latest --table bulk.small --yes
